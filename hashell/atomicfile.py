@@ -20,7 +20,7 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
     The file gets `mode`. With None it keeps its mode and owner, and a new file is private. Symbolic links are followed,
     except that another user's file or link in a world-writable directory is replaced.
     """
-    strange = _is_strangers(path)
+    strange = _is_untrusted(path)
     target = path.parent.resolve() / path.name if strange else path.resolve()
     # Importing `tempfile` would take longer than the write.
     temporary = target.with_name(f".{target.name}.{os.urandom(4).hex()}")
@@ -32,7 +32,7 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
             if mode is not None:
                 os.fchmod(handle, mode)
             elif not strange:
-                _adopt(target, handle)
+                _copy_permissions(target, handle)
             os.fsync(handle)
         os.replace(temporary, target)
     except BaseException:
@@ -46,7 +46,7 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
         os.close(folder)
 
 
-def _is_strangers(path: Path) -> bool:
+def _is_untrusted(path: Path) -> bool:
     """Return whether the path is another user's file or link in a world-writable directory such as /tmp."""
     folder = os.stat(path.parent)
     if not folder.st_mode & stat.S_IWOTH:
@@ -57,7 +57,7 @@ def _is_strangers(path: Path) -> bool:
         return False
 
 
-def _adopt(target: Path, handle: int) -> None:
+def _copy_permissions(target: Path, handle: int) -> None:
     """Copy the mode and, if permitted, the owner of the replaced file to the new one."""
     with contextlib.suppress(FileNotFoundError, PermissionError):
         state = target.stat()

@@ -9,10 +9,10 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from hashell.model.terminaltext import guard
+from hashell.model.terminaltext import sanitize_stream
 from hashell.shell.commandline import parse_options, usage_error
 from hashell.shell.programs import PROGRAMS, run_program
-from hashell.stack.interpreter import keep_to_path, python_command
+from hashell.stack.interpreter import python_command, sanitize_path
 
 if TYPE_CHECKING:
     from hashell.shell.session import Options
@@ -28,8 +28,8 @@ _UNWRITABLE = (errno.ENOSPC, errno.EIO, errno.EDQUOT, errno.EBADF)
 def main(argv: list[str] | None = None) -> int:
     """Run hashell and return the exit code. Only SystemExit from a subprogram's option parser is raised."""
     prepare_streams()
-    keep_to_path(os.environ)
-    arguments = [as_text(word) for word in (sys.argv[1:] if argv is None else argv)]
+    sanitize_path(os.environ)
+    arguments = [decode_argument(word) for word in (sys.argv[1:] if argv is None else argv)]
     for number, word in enumerate(arguments, start=1):
         if not word.isascii() and any("\ud800" <= c <= "\udfff" for c in word):
             return usage_error(f"argument {number} is not UTF-8 text: {word!a}")
@@ -78,7 +78,7 @@ def prepare_streams() -> None:
         elif isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
             if stream.isatty():
-                guard(stream)
+                sanitize_stream(stream)
 
 
 def discard_output() -> None:
@@ -86,7 +86,7 @@ def discard_output() -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def as_text(word: str) -> str:
+def decode_argument(word: str) -> str:
     """Decode a command-line argument as UTF-8 regardless of the locale. Invalid bytes become surrogate escapes."""
     return os.fsencode(word).decode("utf-8", "surrogateescape") if not word.isascii() else word
 
@@ -101,13 +101,13 @@ def _main(arguments: list[str]) -> int:
 
         return print_commands()
     if arguments[:1] == ["_means"]:
-        from hashell.shell.meaning import print_meaning
+        from hashell.shell.meaning import print_classification
 
-        return print_meaning(arguments[1:])
+        return print_classification(arguments[1:])
     if arguments[:1] == ["_rehearse"]:
-        from hashell.shell.rehearsal import begin
+        from hashell.shell.rehearsal import enter_sandbox
 
-        if code := begin(arguments[1:]):
+        if code := enter_sandbox(arguments[1:]):
             return code
         arguments = ["-y", *arguments[1:]]
     if arguments[:1] == ["crm"]:  # a command pasted from crmsh documentation
@@ -134,7 +134,7 @@ def _main(arguments: list[str]) -> int:
     return run_shell(options, script, words)
 
 
-def become(user: str) -> None:
+def reexec_as_user(user: str) -> None:
     """Re-execute hashell through sudo as `user` (the core.user preference), if necessary."""
     if not user or "SUDO_USER" in os.environ:
         return
@@ -165,7 +165,7 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
         return 64
     session.tell(*session.preferences.problems)
     try:
-        become(session.preferences.get("core.user"))
+        reexec_as_user(session.preferences.get("core.user"))
         if words:
             code, at_level = batch.run_arguments(session, words)
             if not at_level:

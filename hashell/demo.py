@@ -46,7 +46,7 @@ NODES = 3
 _PORTS = 50
 _ADDRESSES = 10  # addresses to try; another cluster may run the same example
 _LEAST_FREE = 10_000_000  #: bytes for the nodes' files and logs
-YOURS = """
+SHELL_BANNER = """
 The cluster is yours now. Try: status, monitor, help. It ends when you leave the shell: quit
 In another terminal: {elsewhere}
 """
@@ -68,7 +68,7 @@ class StepFailed(Diagnostic):
         )
 
 
-class Lacking(Diagnostic):
+class MissingPrerequisite(Diagnostic):
     """A prerequisite of the demo is missing or in use."""
 
     code = "H111"
@@ -109,7 +109,7 @@ class Demo:
         self.say(f"{self._url} is served by {server}")
         await self.show_status()
         other, seconds = await self.fail_over(server)
-        await self.come_back(server)
+        await self.restart_node(server)
         return f"demo: web served by {server}, {server} killed, served by {other} after {seconds:.2f} s"
 
     async def start(self) -> None:
@@ -122,9 +122,9 @@ class Demo:
 
     async def configure(self) -> None:
         self.say(f"loading the crm configuration {self._script.name}")
-        self._site = await asyncio.to_thread(free_site, self._site, self.has_address)
+        self._site = await asyncio.to_thread(find_free_site, self._site, self.has_address)
         script = self._base / self._script.name
-        script.write_text(at_site(self._script.read_text(encoding="utf-8"), self._site), encoding="utf-8")
+        script.write_text(relocate_site(self._script.read_text(encoding="utf-8"), self._site), encoding="utf-8")
         with self.busy("validating and committing the configuration"):
             code, said = await self._hashell("configure", "load", "update", str(script))
         if code:
@@ -180,7 +180,7 @@ class Demo:
         self.say("local nodes are fenced at once; for real hosts, see docs/operate/fast-failover.md")
         return other, seconds
 
-    async def come_back(self, node: str) -> None:
+    async def restart_node(self, node: str) -> None:
         self.say(f"starting {node} again")
         with self.busy(f"starting {node}"):
             await self._nodes.start_node(node)
@@ -273,7 +273,7 @@ class Demo:
         """Return the environment variables that point hashell at the demo cluster."""
         return dict(os.environ, HASHELL_EMBEDDED_DIR=str(self._base))
 
-    def in_another_terminal(self) -> str:
+    def status_command(self) -> str:
         """Return the command that shows the demo cluster's status from another terminal.
 
         It uses the program's full path if hashell may be on PATH only in this process, as with uvx.
@@ -303,17 +303,19 @@ def site_of(script: Path) -> tuple[str, int]:
     text = script.read_text(encoding="utf-8")
     address, port = re.search(r"\bip=([\d.]+)", text), re.search(r"\bport=(\d+)", text)
     if not address or not port:
-        raise HashellError(Lacking(what=f"{script.name} configures no address with a port", how="restore the file"))
+        raise HashellError(
+            MissingPrerequisite(what=f"{script.name} configures no address with a port", how="restore the file")
+        )
     return address.group(1), int(port.group(1))
 
 
-def at_site(script: str, site: tuple[str, int]) -> str:
+def relocate_site(script: str, site: tuple[str, int]) -> str:
     """Return the script with the web site's address and port replaced."""
     moved = re.sub(r"\b(ip|listenaddress)=[\d.]+", rf"\g<1>={site[0]}", script)
     return re.sub(r"\bport=\d+", f"port={site[1]}", moved)
 
 
-def free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tuple[str, int]:
+def find_free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tuple[str, int]:
     """Return the first available address and port, starting at `site`. Raises HashellError if there is none."""
     address, first = site
     for port in range(first, first + _PORTS):
@@ -322,7 +324,7 @@ def free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tupl
             if port_is_free(place) and has_address(place[0]):
                 return place
     raise HashellError(
-        Lacking(
+        MissingPrerequisite(
             what=f"no port of {address} from {first} to {first + _PORTS - 1} is free, and the demo needs one",
             how="stop the program that uses them, or a cluster with the same example: hashell cluster stop",
         )
@@ -336,16 +338,18 @@ def check_machine(folder: Path, address: str) -> None:
             probe.connect((address, 9))
         except OSError as error:
             what = f"{address} cannot be reached on this machine: {error.strerror}"
-            raise HashellError(Lacking(what=what, how="as root: ip link set lo up")) from None
+            raise HashellError(MissingPrerequisite(what=what, how="as root: ip link set lo up")) from None
     elsewhere = "choose another directory, as in: HASHELL_EMBEDDED_DIR=/tmp/hashell/embedded hashell demo"
     try:
         folder.mkdir(parents=True, exist_ok=True)
         free = shutil.disk_usage(folder).free
     except OSError as error:
-        raise HashellError(Lacking(what=f"cannot create {folder}: {error.strerror}", how=elsewhere)) from None
+        raise HashellError(
+            MissingPrerequisite(what=f"cannot create {folder}: {error.strerror}", how=elsewhere)
+        ) from None
     if free < _LEAST_FREE:
         what = f"{folder} has {free // 1_000_000} MB left, and the demo needs {_LEAST_FREE // 1_000_000}"
-        raise HashellError(Lacking(what=what, how=f"free some space, or {elsewhere}"))
+        raise HashellError(MissingPrerequisite(what=what, how=f"free some space, or {elsewhere}"))
 
 
 def port_is_free(site: tuple[str, int]) -> bool:
@@ -371,15 +375,15 @@ async def _run(console: Console, interactive: bool) -> int:
     demo = Demo(_folder(), script, site, console)
     if demo.runs():
         how = "stop it with: hashell demo --stop"
-        raise HashellError(Lacking(what="a demo is already running, or was left behind", how=how))
-    _end_with_the_terminal()
+        raise HashellError(MissingPrerequisite(what="a demo is already running, or was left behind", how=how))
+    _cancel_on_hangup()
     demo.forget()
     try:
         console.print(await demo.run(), markup=False, highlight=False)
         if interactive:
-            yours = YOURS.format(elsewhere=demo.in_another_terminal())
+            yours = SHELL_BANNER.format(elsewhere=demo.status_command())
             console.print(yours, markup=False, highlight=False, soft_wrap=True)
-            await in_foreground(python_command("hashell.cli"), demo.environment())
+            await run_in_foreground(python_command("hashell.cli"), demo.environment())
     finally:
         await demo.stop()
     demo.forget()  # after a failure its logs are kept
@@ -390,7 +394,7 @@ def _folder() -> Path:
     return embedded_dir(os.environ).with_name("demo")
 
 
-def _end_with_the_terminal() -> None:
+def _cancel_on_hangup() -> None:
     """Cancel the demo on SIGHUP and SIGTERM, so that closing the terminal leaves no nodes running."""
     task = asyncio.current_task()
     assert task is not None
@@ -398,7 +402,7 @@ def _end_with_the_terminal() -> None:
         asyncio.get_running_loop().add_signal_handler(number, task.cancel)
 
 
-async def in_foreground(words: list[str], environ: dict[str, str]) -> None:
+async def run_in_foreground(words: list[str], environ: dict[str, str]) -> None:
     """Run a program as the terminal's foreground process group, so that Ctrl-C reaches only that program."""
 
     def take_terminal() -> None:

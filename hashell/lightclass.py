@@ -53,7 +53,7 @@ class _Shape:
         self.values: Callable[[object], object] = attrgetter(*compared) if compared else lambda _: ()
 
 
-class _Genuine:
+class _LazyDataclassAttribute:
     """A descriptor that creates `__dataclass_fields__` or `__dataclass_params__` on first access."""
 
     def __init__(self, cls: type, name: str) -> None:
@@ -103,7 +103,7 @@ def _hash(self: Any) -> int:
     return hash(self.__shape__.values(self))
 
 
-def _frozen(self: Any, name: str, value: Any = None) -> None:
+def _reject_change(self: Any, name: str, value: Any = None) -> None:
     from dataclasses import FrozenInstanceError
 
     raise FrozenInstanceError(f"cannot change {name}")
@@ -117,7 +117,7 @@ def _dataclass(
     if eq:
         methods |= {"__eq__": _eq, "__hash__": _hash if frozen else None}
     if frozen:
-        methods |= {"__setattr__": _frozen, "__delattr__": _frozen}
+        methods |= {"__setattr__": _reject_change, "__delattr__": _reject_change}
 
     def decorated(cls: type) -> type:
         shape = _Shape(cls, frozen=frozen, eq=eq, kw_only=kw_only)
@@ -127,7 +127,7 @@ def _dataclass(
                 setattr(cls, name, method)
         given: dict[str, Any] = {"__shape__": shape, "__match_args__": shape.names}
         for name in ("__dataclass_fields__", "__dataclass_params__"):
-            given[name] = _Genuine(cls, name)
+            given[name] = _LazyDataclassAttribute(cls, name)
         for name, value in given.items():
             setattr(cls, name, value)
         return cls

@@ -38,7 +38,7 @@ def _is_text(value: object) -> bool:
 
 
 # Validator for the JSON value of each field type.
-_FITS: Mapping[str, Callable[[Any], bool]] = {
+_VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "str": _is_text,
     "Path": lambda value: _is_text(value) and value.startswith("/"),
     "bool": lambda value: isinstance(value, bool),
@@ -52,7 +52,7 @@ _FITS: Mapping[str, Callable[[Any], bool]] = {
     ),
 }
 # Fields that differ per daemon process and are not saved.
-_OF_PROCESSES = frozenset({"refused", "listeners", "resumes", "respawned", "leaves"})
+_PER_PROCESS = frozenset({"refused", "listeners", "resumes", "respawned", "leaves"})
 
 
 @dataclass(frozen=True)
@@ -111,7 +111,7 @@ class NodeSettings:
     def to_json(self) -> str:
         import json  # only embedded nodes have settings in a file
 
-        told = {name: value for name, value in vars(self).items() if name not in _OF_PROCESSES}
+        told = {name: value for name, value in vars(self).items() if name not in _PER_PROCESS}
         return json.dumps(told, default=str, indent=2)
 
     @classmethod
@@ -127,7 +127,7 @@ class NodeSettings:
             if name not in data:
                 continue
             value = data[name]
-            if not _FITS[kind](value):
+            if not _VALIDATORS[kind](value):
                 raise ValueError(f"{name} cannot be {json.dumps(value)[:60]}")
             values[name] = Path(value) if kind == "Path" else value
         return cls(**values)

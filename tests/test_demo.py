@@ -107,7 +107,7 @@ def test_it_tells_another_terminal_how_to_find_its_cluster(
     hashell: Hashell, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("CIB_file")
-    shown = demo.Demo(tmp_path / "a demo", tmp_path / "s", ("127.0.0.1", 1), Console()).in_another_terminal()
+    shown = demo.Demo(tmp_path / "a demo", tmp_path / "s", ("127.0.0.1", 1), Console()).status_command()
     variable, program, command = shlex.split(shown)
     name, _, folder = variable.partition("=")
     EmbeddedCluster(tmp_path / "a demo", demo.NODES)._write()
@@ -125,25 +125,25 @@ def test_a_path_that_only_this_terminal_has_is_written_out(tmp_path: Path, monke
     monkeypatch.setattr(sys, "prefix", str(programs.parent))
     found = demo.Demo(tmp_path / "demo", tmp_path / "s", ("127.0.0.1", 1), Console())
     monkeypatch.setenv("PATH", str(programs))
-    assert f" {programs}/hashell status" in found.in_another_terminal()
+    assert f" {programs}/hashell status" in found.status_command()
     elsewhere = tmp_path / "bin"
     elsewhere.mkdir()
     (elsewhere / "hashell").symlink_to(programs / "hashell")
     monkeypatch.setenv("PATH", str(elsewhere))
-    assert found.in_another_terminal().endswith(" hashell status")
+    assert found.status_command().endswith(" hashell status")
 
 
 def test_what_is_taken_is_passed_over() -> None:
     """The address where a cluster with the same example has it, the port where another program listens everywhere."""
     with socket.create_server(("127.0.0.100", 0)) as somebody:
         taken = somebody.getsockname()[1]
-        assert demo.free_site(("127.0.0.100", taken), lambda address: True) == ("127.0.0.101", taken)
+        assert demo.find_free_site(("127.0.0.100", taken), lambda address: True) == ("127.0.0.101", taken)
     with socket.create_server(("", 0)) as somebody:
         taken = somebody.getsockname()[1]
-        address, port = demo.free_site(("127.0.0.100", taken), lambda address: True)
+        address, port = demo.find_free_site(("127.0.0.100", taken), lambda address: True)
     assert address == "127.0.0.100" and port > taken
     script = demo.example("web-cluster.crm")
-    moved = demo.at_site(script.read_text(), ("127.0.0.101", port))
+    moved = demo.relocate_site(script.read_text(), ("127.0.0.101", port))
     assert f" port={port} " in moved and "port=8080" not in moved
     assert " ip=127.0.0.101 " in moved and " listenaddress=127.0.0.101 " in moved and "127.0.0.100" not in moved
 
@@ -161,7 +161,7 @@ def test_the_address_of_another_cluster_is_passed_over(tmp_path: Path, monkeypat
     with subprocess.Popen(["sleep", "60"], env=node) as process:
         try:
             assert first.has_address("127.0.0.100") and not second.has_address("127.0.0.100")
-            assert demo.free_site(("127.0.0.100", 65000), second.has_address)[0] == "127.0.0.101"
+            assert demo.find_free_site(("127.0.0.100", 65000), second.has_address)[0] == "127.0.0.101"
         finally:
             process.kill()
     assert second.has_address("127.0.0.100")

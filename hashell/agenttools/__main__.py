@@ -31,7 +31,7 @@ def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
     if tool == "set_attributes":
         from hashell.agenttools import attrd_updater
 
-        return asyncio.run(attrd_updater.several(settings, words))
+        return asyncio.run(attrd_updater.set_from_stdin(settings, words))
     if tool not in os.listdir(TOOLS):
         raise ToolError(f"no such tool in {TOOLS}")
     result = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}").run(settings, words)

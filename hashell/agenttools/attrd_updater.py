@@ -61,7 +61,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     return ExitCode.OK
 
 
-async def several(settings: NodeSettings, words: list[str]) -> int:
+async def set_from_stdin(settings: NodeSettings, words: list[str]) -> int:
     """Set the attributes in `NAME VALUE` lines on standard input, with one dampening, to save a process per attribute.
 
     Returns the exit code. Raises IpcError or TimeoutError if the attribute manager is unavailable.

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.agenttools.nodes import Node
 from hashell.model.ids import sanitize_nvpair_id
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 
 NODE_SECTIONS = ("nodes", "status")
 SECTIONS = (*NODE_SECTIONS, "crm_config", "rsc_defaults", "op_defaults")
@@ -60,4 +60,4 @@ class Scope(NamedTuple):
 
 
 def _predicate(attribute: str, value: str | None) -> str:
-    return "" if value is None else f"[@{attribute}={literal(value)}]"
+    return "" if value is None else f"[@{attribute}={xpath_literal(value)}]"

@@ -9,16 +9,16 @@ import marshal
 import posix
 import sys
 
-_PATIENCE = 3.0  # seconds to wait for the server to accept the call
+_ACCEPT_TIMEOUT = 3.0  # seconds to wait for the server to accept the call
 _DESCRIPTORS = b"".join(number.to_bytes(4, sys.byteorder) for number in range(3))
 
 
-def _have_it_done(server: bytes) -> int | None:
+def _call_server(server: bytes) -> int | None:
     """Run the tool in the server and return its exit code, or None if the server did not start it."""
     mask = posix.umask(0)
     posix.umask(mask)
     link = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
-    link.settimeout(_PATIENCE)
+    link.settimeout(_ACCEPT_TIMEOUT)
     try:
         link.connect(server)
         request = marshal.dumps((sys.argv[1:], posix.getcwd(), mask, posix.environ))
@@ -45,7 +45,7 @@ def _needs_own_process() -> bool:
     return daemonizes or "--restart" in sys.argv or "/dev/fd/" in paths or "/proc/self/" in paths
 
 
-def _become_it() -> None:
+def _exec_tool() -> None:
     home = __file__.rsplit("/", 3)[0].encode(sys.getfilesystemencoding(), "surrogateescape")
     further = posix.environ.get(b"PYTHONPATH")
     path = home + b":" + further if further else home
@@ -55,8 +55,8 @@ def _become_it() -> None:
 
 if __name__ == "__main__":
     place = posix.environ.get(b"HASHELL_TOOLS")
-    code = _have_it_done(place) if place and not _needs_own_process() else None
+    code = _call_server(place) if place and not _needs_own_process() else None
     if code is None:
-        _become_it()
+        _exec_tool()
     else:
         posix._exit(code)

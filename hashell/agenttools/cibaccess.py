@@ -15,7 +15,7 @@ from hashell.agenttools.xmlio import read_xml
 from hashell.atomicfile import write_atomically
 from hashell.client.source import FileSource, LiveSource, Source, find_source
 from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption, Rc, taken_out
+from hashell.model.document import CallOption, Rc, move_to_new_document
 from hashell.model.xmltext import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
@@ -45,11 +45,11 @@ class FileClient:
         user: str | None = None,
     ) -> etree._Element | None:
         """Perform one request, save any change and return the output. Raises CibError."""
-        from hashell.model.request.apply import CibRequest, Surroundings, perform, perform_query
+        from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
 
         request = CibRequest(op=op, section=section, options=CallOption(options), data=data, user=user)
         is_query = op == "cib_query"
-        outcome = (perform_query if is_query else perform)(self._cib, request, Surroundings(now_text=time.ctime()))
+        outcome = (perform_query if is_query else perform)(self._cib, request, RequestContext(now_text=time.ctime()))
         if outcome.rc not in (Rc.OK, Rc.SCHEMA_UNCHANGED):
             raise CibError(op, outcome.rc, outcome.output)
         if not is_query:
@@ -92,7 +92,7 @@ async def query_all(cib: CibAccess) -> etree._Element:
     found = await cib.call("cib_query")
     if found is None:
         raise CibError("cib_query", Rc.ENXIO)
-    return taken_out(found)
+    return move_to_new_document(found)
 
 
 async def read_cib(settings: NodeSettings, tool: str) -> etree._Element:

@@ -106,7 +106,7 @@ def _apply_defaults(given: argparse.Namespace) -> None:
     if given.command != "query" and not (given.name or given.pattern):
         raise ToolError(f"--{given.command} needs --name or --pattern")
     try:
-        given.matcher = patterns.extended(given.pattern) if given.pattern else None
+        given.matcher = patterns.compile_posix(given.pattern) if given.pattern else None
     except patterns.PatternError as error:
         raise ToolError(f"invalid --pattern: {error}") from None
 

@@ -56,7 +56,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_mon` and return the exit code. Raises HashellError if the status cannot be read or written."""
     given = _parse(words)
     if not given.daemonize:
-        _look(settings, given, words)
+        _write_status(settings, given, words)
         return ExitCode.OK
     seconds = (milliseconds(given.interval) or 0) / 1000
     if not given.output_to or seconds <= 0:
@@ -73,7 +73,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
     while True:
         # While the cluster is unreachable, the file keeps the last status with its timestamp.
         with contextlib.suppress(HashellError, OSError):
-            _look(settings, given, words)
+            _write_status(settings, given, words)
         time.sleep(seconds)
 
 
@@ -94,7 +94,7 @@ def _format_legacy_xml(facts: Facts) -> str:
     return pretty(root)
 
 
-def _look(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:
+def _write_status(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:
     facts = asyncio.run(_gather(settings, given, " ".join(["crm_mon", *words])))
     if given.node:
         facts.ws.nodes[:] = [node for node in facts.ws.nodes if node.name.lower() == given.node.lower()]

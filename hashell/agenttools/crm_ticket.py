@@ -49,7 +49,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     try:
         if given.revoke_expired:
             return await _revoke_expired(client)
-        return await _carry_out(client, given)
+        return await _perform(client, given)
     except CibError as error:
         known = "does not exist" if error.rc == Rc.ENXIO else f"could not be read or changed: {error}"
         print(f"crm_ticket: ticket {given.ticket} {known}", file=sys.stderr)
@@ -72,7 +72,7 @@ async def _modify(client: CibClient, ticket: str, values: dict[str, str]) -> Non
     await client.modify("status", status)
 
 
-async def _carry_out(client: CibClient, given: argparse.Namespace) -> int:
+async def _perform(client: CibClient, given: argparse.Namespace) -> int:
     values = dict(zip(given.set_attr, given.attr_value, strict=True))
     if given.grant or given.revoke:
         values["granted"] = "true" if given.grant else "false"

@@ -27,7 +27,7 @@ def run(words: list[str]) -> int:
         return ExitCode.USAGE
     try:
         with ThreadPoolExecutor(max_workers=len(hosts) or 1) as pool:
-            found = list(pool.map(lambda host: answers(host, attempts, seconds), hosts))
+            found = list(pool.map(lambda host: is_pingable(host, attempts, seconds), hosts))
     except PermissionError:
         print("ping_hosts: not permitted to open an ICMP socket", file=sys.stderr)
         return ExitCode.INSUFFICIENT_PRIV
@@ -35,7 +35,7 @@ def run(words: list[str]) -> int:
     return ExitCode.OK
 
 
-def answers(host: str, attempts: int, seconds: float) -> bool:
+def is_pingable(host: str, attempts: int, seconds: float) -> bool:
     """Return whether a host replies to one of `attempts` pings, each within `seconds`. Raises PermissionError."""
     try:
         family, _, _, _, address = socket.getaddrinfo(host, None)[0]
@@ -49,7 +49,7 @@ def answers(host: str, attempts: int, seconds: float) -> bool:
             began = time.monotonic()
             try:
                 link.sendto(_request(family, sequence), address)
-                if _answered(link, family, str(address[0]), sequence, seconds):
+                if _wait_for_reply(link, family, str(address[0]), sequence, seconds):
                     return True
             except OSError:  # no route at the moment
                 time.sleep(max(0.0, min(1.0, seconds) - (time.monotonic() - began)))
@@ -72,7 +72,7 @@ def _request(family: int, sequence: int) -> bytes:
     return plain[:2] + struct.pack("!H", ~total & 0xFFFF) + plain[4:]
 
 
-def _answered(link: socket.socket, family: int, host: str, sequence: int, seconds: float) -> bool:
+def _wait_for_reply(link: socket.socket, family: int, host: str, sequence: int, seconds: float) -> bool:
     raw = link.type == socket.SOCK_RAW
     end = time.monotonic() + seconds
     while (left := end - time.monotonic()) > 0:

@@ -117,7 +117,7 @@ def _is_covered(parameters: Attributes, covered: Collection[str]) -> bool:
     return bool(addresses) and all(address in covered for address in addresses)
 
 
-async def is_silent(settings: NodeSettings, node: int, patience: float) -> bool:
+async def wait_for_lease_expiry(settings: NodeSettings, node: int, patience: float) -> bool:
     """Return whether the membership daemon reports the node's lease as expired within `patience` seconds."""
     end = time.monotonic() + patience
     key = f"runtime.lease.silent.{node}"
@@ -134,7 +134,7 @@ async def fence(settings: NodeSettings, name: str, patience: float) -> str:
     node = next((number for number, listed in nodes.items() if name in (listed.name, *listed.addresses)), None)
     if node is None:
         return f"{name} is not in the node list"
-    if not await is_silent(settings, node, patience):
+    if not await wait_for_lease_expiry(settings, node, patience):
         return (
             f"the lease of {name} is not known to have expired: it is still a member, or had no lease when it was lost"
         )
@@ -149,7 +149,7 @@ async def fence(settings: NodeSettings, name: str, patience: float) -> str:
     return f"the lease of {name} has expired, but {why}" if why else ""
 
 
-async def act(settings: NodeSettings, options: Mapping[str, str]) -> int:
+async def run_action(settings: NodeSettings, options: Mapping[str, str]) -> int:
     """Run one fence action and return its exit code. Errors from the cluster daemons propagate."""
     action = options.get("action", "off")
     name = options.get("plug") or options.get("port") or options.get("nodename") or ""
@@ -178,7 +178,7 @@ def main() -> int:
     words = sys.argv[1:]
     options = read_options(words, [] if words else sys.stdin.read().splitlines())
     try:
-        return asyncio.run(act(NodeSettings(), options))
+        return asyncio.run(run_action(NodeSettings(), options))
     except HashellError as error:
         print(f"fence_lease: {error}", file=sys.stderr)
     except (IpcError, CorosyncError, TimeoutError, OSError, ValueError) as error:

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from hashell.model.commandcodes import ExitCode
 from hashell.model.durations import milliseconds
 from hashell.model.release import VERSION
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 
 #: The release whose tools these replace. Agents choose options by the first line of `--version`.
 PACEMAKER_VERSION = "3.0.0"
@@ -45,7 +45,7 @@ class Options(argparse.ArgumentParser):
         """Return the parsed options, or exit."""
         joined = list(self._join_values(words))
         for word in joined:
-            if representable(word) != word:
+            if replace_invalid_xml(word) != word:
                 self.error(f"{word.partition('=')[0]!a} has control characters or invalid UTF-8")
         given, unknown = self.parse_known_args(joined)
         if unknown:

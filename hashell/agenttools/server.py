@@ -22,7 +22,7 @@ from typing import NoReturn
 from hashell.agenttools.__main__ import main
 
 _IDLE_SECONDS = 180.0  #: longer than the usual time between two monitors
-_LARGEST = 1 << 17  # maximum size of a module list, in bytes
+_MAX_MESSAGE_BYTES = 1 << 17  # maximum size of a module list, in bytes
 _OUTPUT = 1  # a pipe to the executor; it becomes readable only when the executor dies
 
 
@@ -38,14 +38,14 @@ def serve(listener: socket.socket) -> None:
         if not ready or _OUTPUT in ready or _release() != release:
             return
         if learned.fileno() in ready:
-            for name in learned.recv(_LARGEST).decode().split():
+            for name in learned.recv(_MAX_MESSAGE_BYTES).decode().split():
                 with contextlib.suppress(ImportError):
                     importlib.import_module(name)
             continue
         link, _ = listener.accept()
         gc.freeze()  # otherwise garbage collection in the child would copy every page with objects
         if os.fork() == 0:
-            _answer(link, learns)
+            _handle_call(link, learns)
         link.close()
 
 
@@ -58,12 +58,12 @@ def _release() -> tuple[int, int] | None:
     return found.st_ino, found.st_mtime_ns
 
 
-def _answer(link: socket.socket, learns: socket.socket) -> NoReturn:
+def _handle_call(link: socket.socket, learns: socket.socket) -> NoReturn:
     """Run the requested tool in this child, with the caller's arguments, directory, environment and streams."""
     try:
         gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        words = _take_over(link)
+        words = _adopt_caller_context(link)
         before = set(sys.modules)
         code = _run(words)
         if new := sys.modules.keys() - before:
@@ -74,9 +74,9 @@ def _answer(link: socket.socket, learns: socket.socket) -> NoReturn:
         os._exit(1)
 
 
-def _take_over(link: socket.socket) -> list[str]:
-    data, descriptors, _, _ = socket.recv_fds(link, _LARGEST, 3)
-    while more := link.recv(_LARGEST):
+def _adopt_caller_context(link: socket.socket) -> list[str]:
+    data, descriptors, _, _ = socket.recv_fds(link, _MAX_MESSAGE_BYTES, 3)
+    while more := link.recv(_MAX_MESSAGE_BYTES):
         data += more
     words, folder, mask, environment = marshal.loads(data)
     link.send(b"+")  # fails if the caller has timed out and runs the tool itself

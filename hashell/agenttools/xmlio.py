@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.model.commandcodes import ExitCode
 from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
-from hashell.model.xmltext import parse, pretty, unpacked
+from hashell.model.xmltext import decompress_cib, parse, pretty
 from hashell.stack.localfiles import read_file
 
 
@@ -23,7 +23,9 @@ def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode
     try:
         if text is not None:
             return parse(text.strip().encode())
-        return parse(unpacked(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES)))
+        return parse(
+            decompress_cib(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES))
+        )
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         raise ToolError(f"cannot read XML from {origin}: {error}", code) from None
 

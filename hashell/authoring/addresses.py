@@ -5,19 +5,21 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterator
 
-from hashell.grammar.checkaddresses import brought_addresses
+from hashell.grammar.checkaddresses import find_virtual_ips
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
-from hashell.model.coverage.takeover import running
+from hashell.model.coverage.takeover import running_histories
 
 
-def taken_addresses(before: Configuration, after: Configuration) -> Iterator[CheckError]:
+def check_duplicate_addresses(before: Configuration, after: Configuration) -> Iterator[CheckError]:
     """Yield an error for each resource that would newly use the virtual IP of a running resource."""
-    had, left = _brought(before), _brought(after)
+    had, left = _enabled_addresses(before), _enabled_addresses(after)
     new = {name: address for name, address in left.items() if had.get(name) != address}
     if not new:
         return
-    runs = {each.get("id", "") for state in before.root.iterfind("status/node_state") for each in running(state)}
+    runs = {
+        each.get("id", "") for state in before.root.iterfind("status/node_state") for each in running_histories(state)
+    }
     holders = {address: name for name, address in had.items() if name in runs and left.get(name) == address}
     for name, address in new.items():
         if address in holders:
@@ -25,17 +27,17 @@ def taken_addresses(before: Configuration, after: Configuration) -> Iterator[Che
             yield CheckError(owner=name, message=message, hint=f"choose another ip for {name}")
 
 
-def _brought(config: Configuration) -> dict[str, str]:
+def _enabled_addresses(config: Configuration) -> dict[str, str]:
     """Return the normalized virtual IP of each resource that is not configured as stopped."""
     found = {}
-    for name, address in brought_addresses(config).items():
+    for name, address in find_virtual_ips(config).items():
         element = config.find(name)
         if element is not None and not config.query.is_stopped(element):
-            found[name] = _usual(address)
+            found[name] = _normalize_address(address)
     return found
 
 
-def _usual(address: str) -> str:
+def _normalize_address(address: str) -> str:
     try:
         return str(ipaddress.ip_address(address))
     except ValueError:

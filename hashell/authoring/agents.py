@@ -7,7 +7,7 @@ import time
 from typing import TYPE_CHECKING
 
 from hashell.authoring.candidates import Candidate
-from hashell.grammar.agents import Action, AgentInfo, Parameter, nearest
+from hashell.grammar.agents import Action, AgentInfo, Parameter, find_similar_agent
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.settings import cache_dir
@@ -28,7 +28,7 @@ _SAME_SECONDS = 1.0
 
 
 @dataclass(frozen=True)
-class _Known:
+class _CacheEntry:
     """A cached agent lookup. `stamp` identifies the local file's version, and `when` is monotonic time."""
 
     info: AgentInfo | None
@@ -47,7 +47,7 @@ class ClusterAgents:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._registry: AgentRegistry | None = None
-        self._found: dict[tuple[str, str, str], _Known] = {}
+        self._found: dict[tuple[str, str, str], _CacheEntry] = {}
         self._looked: dict[tuple[str, str, str], float] = {}
         self._others: NodeAgents | None = None
         self._networks: NodeNetworks | None = None
@@ -56,12 +56,12 @@ class ClusterAgents:
     @property
     def registry(self) -> AgentRegistry:
         if self._registry is None:
-            from hashell.authoring.agenttexts import AgentTexts
+            from hashell.authoring.agenttexts import MetadataCache
             from hashell.ra.registry import AgentRegistry
 
             settings = self._settings()
-            texts = AgentTexts(cache_dir(os.environ) / "metadata", str(settings.agent_dir))
-            self._registry = AgentRegistry.of(settings, with_bundled=_runs_ours(settings), texts=texts)
+            texts = MetadataCache(cache_dir(os.environ) / "metadata", str(settings.agent_dir))
+            self._registry = AgentRegistry.of(settings, with_bundled=_has_bundled_agents(settings), texts=texts)
         return self._registry
 
     def _settings(self) -> NodeSettings:
@@ -77,7 +77,7 @@ class ClusterAgents:
         settings = source.settings if isinstance(source, LiveSource) else NodeSettings()
         if isinstance(source, LiveSource) and not settings.embedded and not is_running(settings):
             settings = next(iter(embedded_nodes(embedded_dir(environ))), settings)
-        return _without_stack(settings)
+        return _with_fallback_agent_dir(settings)
 
     def providers(self, agent: str) -> list[str]:
         from hashell.ra.catalogue import providers_of
@@ -120,7 +120,7 @@ class ClusterAgents:
         if known is None or not known.holds(stamp):
             if known is not None and self._others is not None:
                 self._others.forget(*key)
-            known = self._found[key] = _Known(self._lookup(*key), stamp, now)
+            known = self._found[key] = _CacheEntry(self._lookup(*key), stamp, now)
         return known.info
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
@@ -143,7 +143,7 @@ class ClusterAgents:
             if standard == "ocf"
             else [f"{standard}:{name}" for name in self.types(standard)]
         )
-        return nearest(standard, agent, [*known_names(), *installed])
+        return find_similar_agent(standard, agent, [*known_names(), *installed])
 
     def has_network(self, address: str) -> bool | None:
         """Return whether any node is on a subnet that contains the address, or None if unknown."""
@@ -205,7 +205,7 @@ class ClusterAgents:
             return None
         key = (standard, provider, agent)
         try:
-            return info_of(self.metadata(*key, fresh=False), *key)
+            return build_agent_info(self.metadata(*key, fresh=False), *key)
         except HashellError as error:
             from hashell.ra.agent import AgentId
 
@@ -216,10 +216,10 @@ class ClusterAgents:
 
         nodes = self._nodes()
         found = (nodes.metadata(*key) if nodes is not None else None) or known_metadata(*key)
-        return replace(info_of(found, *key), recorded=True) if found is not None else None
+        return replace(build_agent_info(found, *key), recorded=True) if found is not None else None
 
 
-def _runs_ours(settings: NodeSettings) -> bool:
+def _has_bundled_agents(settings: NodeSettings) -> bool:
     """Return whether this node's cluster can run hashell's bundled agents. Pacemaker's executor cannot."""
     from hashell.client.source import is_running
 
@@ -234,7 +234,7 @@ def _runs_ours(settings: NodeSettings) -> bool:
     return not foreign_server(settings, "cib_ro")
 
 
-def _without_stack(settings: NodeSettings) -> NodeSettings:
+def _with_fallback_agent_dir(settings: NodeSettings) -> NodeSettings:
     """Return settings with a private agent state directory if the stack has not created the usual one.
 
     Agents' state files have predictable names, so a world-writable directory would allow symlink attacks.
@@ -249,7 +249,7 @@ def _without_stack(settings: NodeSettings) -> NodeSettings:
     return replace(settings, agent_dir=folder)
 
 
-def info_of(metadata: AgentMetadata, standard: str = "", provider: str = "", agent: str = "") -> AgentInfo:
+def build_agent_info(metadata: AgentMetadata, standard: str = "", provider: str = "", agent: str = "") -> AgentInfo:
     """Convert agent metadata into an AgentInfo, adding the catalogue's hints for its parameters."""
     from hashell.ra.catalogue import Hint, hints_of
 

@@ -14,10 +14,10 @@ from pathlib import Path
 from hashell.ra.agent import AgentId
 
 # Cache lifetime in seconds. An agent's dependencies can change without its own file changing.
-_HOLDS = 86400.0
+_MAX_AGE_SECONDS = 86400.0
 
 
-class AgentTexts:
+class MetadataCache:
     """Metadata text by agent, with the stamp of the agent's file. `place` separates nodes whose metadata may differ.
 
     Read and write errors are treated as cache misses.
@@ -46,7 +46,7 @@ class AgentTexts:
     def _read(path: Path) -> tuple[object, str]:
         """Return a cache file's stamp and text. Raises OSError, or ValueError if the file is not usable."""
         state = path.stat()
-        if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _HOLDS:
+        if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _MAX_AGE_SECONDS:
             raise ValueError("the cache file has expired or belongs to another user")
         file, changed, size, text = path.read_text(encoding="utf-8").split("\n", 3)
         if len(text) != int(size):

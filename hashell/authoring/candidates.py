@@ -38,7 +38,7 @@ class Source(Protocol):
         """Return the candidates of a kind such as `resources`, given the partial `word`. Never raises."""
 
 
-def configured(cib: Cib, name: str) -> list[Candidate] | None:
+def candidates_from_config(cib: Cib, name: str) -> list[Candidate] | None:
     """Return the candidates of a kind, or None if that kind does not come from the configuration."""
     found = _KINDS.get(name)
     return found(cib) if found is not None else None

@@ -13,7 +13,7 @@ def changed_lines(old: Sequence[str], new: Sequence[str]) -> list[str]:
     return list(difflib.unified_diff(old, new, lineterm="", n=99))[3:]
 
 
-def lines_of(config: Configuration, name: str) -> list[str]:
+def statement_lines(config: Configuration, name: str) -> list[str]:
     """Return the lines of an object's crm statement, or [] if it does not exist."""
     element = config.find(name)
     return config.text_of(element).splitlines() if element is not None else []

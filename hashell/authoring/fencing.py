@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencereach import bared_by_edit
+from hashell.client.fencereach import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.model.diagnostics import Diagnostic
@@ -13,7 +13,7 @@ from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 _HARM = "a lost node can hold its services indefinitely"
 
 
-def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
+def check_fencing_loss(before: Cib, after: Cib) -> Iterator[Diagnostic]:
     """Yield warnings if a change disables fencing, removes the last device, or leaves a node without one."""
     gone = sorted(_devices(before) - _devices(after))
     if is_fencing_enabled(after.query):
@@ -21,7 +21,7 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
             message = f"{', '.join(gone)} is the last fencing device that is not stopped: without one {_HARM}"
             yield CheckWarning(owner=gone[0], message=message, hint="start another one first")
         else:
-            yield from bared_by_edit(before, after)
+            yield from fencing_gap_warnings_for_edit(before, after)
         return
     pair = after.query.options().source("stonith-enabled")
     options = pair.getparent() if pair is not None else None
@@ -34,7 +34,7 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
         yield CheckWarning(message=message, hint="add another one first")
 
 
-def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
+def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
     """Yield a warning if a device is added while fencing stays disabled, since the user will expect it to work."""
     new = sorted(_devices(after) - _devices(before, stopped=True))
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):

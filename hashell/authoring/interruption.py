@@ -12,10 +12,10 @@ from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
 
 Element = etree._Element
-_COPYING = ("clone", "master")
+_CLONE_TAGS = ("clone", "master")
 
 
-def taken_away(before: Element, after: Element) -> list[str]:
+def deleted_resources(before: Element, after: Element) -> list[str]:
     """Return the ids of the resources that a change deletes and thereby stops, children first.
 
     Deleting only a group does not stop its members; nor does deleting a clone whose members join another clone.
@@ -26,15 +26,15 @@ def taken_away(before: Element, after: Element) -> list[str]:
         ident = element.get("id", "")
         if ident in left or element.tag == "group":
             continue
-        if element.tag in _COPYING and all(
-            _is_copied(left.get(member.get("id", ""))) for member in element.iter("primitive")
+        if element.tag in _CLONE_TAGS and all(
+            _is_cloned(left.get(member.get("id", ""))) for member in element.iter("primitive")
         ):
             continue
         gone.append(ident)
     return gone[::-1]
 
 
-def refuse_members(cib: Element, names: Collection[str]) -> None:
+def refuse_deleting_active_nodes(cib: Element, names: Collection[str]) -> None:
     """Raise HashellError if `names` includes an active member node, whose services would keep running untracked."""
     for state in cib.iterfind("status/node_state"):
         name = state.get("uname", "")
@@ -51,5 +51,5 @@ def resources_of(cib: Element) -> list[Element]:
     return [e for e in cib.iterfind("configuration/resources//*") if e.tag in RESOURCES]
 
 
-def _is_copied(element: Element | None) -> bool:
-    return element is not None and next(element.iterancestors(*_COPYING), None) is not None
+def _is_cloned(element: Element | None) -> bool:
+    return element is not None and next(element.iterancestors(*_CLONE_TAGS), None) is not None

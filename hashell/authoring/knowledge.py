@@ -11,8 +11,8 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from hashell.authoring.candidates import Candidate, configured, templates
-from hashell.grammar.agents import AgentInfo, Parameter, named_agent, nearest
+from hashell.authoring.candidates import Candidate, candidates_from_config, templates
+from hashell.grammar.agents import AgentInfo, Parameter, find_similar_agent, resolve_agent_name
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import Word
 from hashell.grammar.parser import CrmParser
@@ -21,7 +21,7 @@ from hashell.lightclass import dataclass
 _SECONDS = 5.0
 # Candidate kinds that commands can change, which are reloaded after each command.
 _CHANGING = ("changes", "files", "shadows", "templates", "sessions")
-_AT_ONCE = ("agents", "shadows", "templates", "options")
+_PRELOADED = ("agents", "shadows", "templates", "options")
 
 
 @dataclass(frozen=True)
@@ -56,7 +56,7 @@ class Reader(Protocol):
     def close(self) -> None: ...
 
 
-class Knowledge:
+class CompletionCache:
     """A cache of the cluster snapshot, agent metadata and file names, for completion and highlighting.
 
     `working` returns the working copy, if any. `open_reader` is called in the background thread.
@@ -83,7 +83,7 @@ class Knowledge:
     # -- for candidates ------------------------------------------------------------------------------------
 
     @property
-    def agents(self) -> Knowledge:
+    def agents(self) -> CompletionCache:
         """The agent directory, which this cache implements itself."""
         return self
 
@@ -94,25 +94,25 @@ class Knowledge:
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
         """Return the cached candidates of a kind, requesting them in the background if they are missing."""
-        found = configured(self.config, name)
+        found = candidates_from_config(self.config, name)
         if found is not None:
             return found
-        found = self._remembered(name, word.rpartition("/")[0] if name == "files" else "")
+        found = self._cached_candidates(name, word.rpartition("/")[0] if name == "files" else "")
         return found + templates(self.config) if name == "agents" else found
 
-    def _remembered(self, name: str, folder: str = "") -> list[Candidate]:
+    def _cached_candidates(self, name: str, folder: str = "") -> list[Candidate]:
         if (name, folder) not in self._disk:
             self._ask(name, folder)
         return self._disk.get((name, folder), [])
 
     def types(self, standard: str, provider: str = "") -> list[str]:
         prefix = f"{standard}:{provider}:" if provider else f"{standard}:"
-        return [c.text.removeprefix(prefix) for c in self._remembered("agents") if c.text.startswith(prefix)]
+        return [c.text.removeprefix(prefix) for c in self._cached_candidates("agents") if c.text.startswith(prefix)]
 
     def providers(self, agent: str) -> list[str]:
         return [
             c.text.split(":")[1]
-            for c in self._remembered("agents")
+            for c in self._cached_candidates("agents")
             if c.text.startswith("ocf:") and c.text.endswith(f":{agent}")
         ]
 
@@ -127,7 +127,7 @@ class Knowledge:
         return None
 
     def near(self, standard: str, agent: str) -> str:
-        return nearest(standard, agent, [candidate.text for candidate in self._remembered("agents")])
+        return find_similar_agent(standard, agent, [candidate.text for candidate in self._cached_candidates("agents")])
 
     def has_network(self, address: str) -> bool | None:
         """Return None (unknown), because nodes are not queried for subnets during typing."""
@@ -158,14 +158,14 @@ class Knowledge:
     def parameters(self, agent: str) -> Mapping[str, Parameter] | None:
         if agent.startswith("@") or not self._disk.get(("agents", "")):
             return None
-        found = self.info(*named_agent(self, agent))
+        found = self.info(*resolve_agent_name(self, agent))
         return found.parameters if found is not None and not found.partial else None
 
     def misspelt(self, agent: str) -> str:
         """Return the closest match for an unknown agent name, or "" if the agent exists or nothing is similar."""
         if agent.startswith("@") or not self._disk.get(("agents", "")):
             return ""
-        standard, provider, kind = named_agent(self, agent)
+        standard, provider, kind = resolve_agent_name(self, agent)
         name = ":".join(filter(None, (standard, provider, kind)))
         unknown = self.info(standard, provider, kind) is None and name in self._infos
         return self.near(standard, kind) if unknown else ""
@@ -174,7 +174,7 @@ class Knowledge:
 
     def start(self) -> None:
         self._thread.start()
-        for name in _AT_ONCE:
+        for name in _PRELOADED:
             self._ask(name, "")
 
     def stop(self) -> None:

@@ -10,12 +10,12 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Protocol
 
-from hashell.authoring.typed import words_of
-from hashell.grammar.agents import Parameter, is_for_the_fencer
-from hashell.grammar.builtinattributes import rule_faults
+from hashell.authoring.typed import split_partial_line
+from hashell.grammar.agents import Parameter, is_fencer_parameter
+from hashell.grammar.builtinattributes import find_rule_errors
 from hashell.grammar.lines import LogicalLine, Word, logical_lines
 from hashell.grammar.tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
-from hashell.grammar.valuetypes import attribute_faults, default_faults, parameter_faults
+from hashell.grammar.valuetypes import find_invalid_attributes, find_invalid_defaults, find_invalid_parameters
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agents import is_fence_agent
@@ -30,7 +30,7 @@ _NO_STATEMENT = "unknown statement keyword"
 _REFERENCES = ("rsc", "with-rsc", "first", "then")
 
 
-class Known(Protocol):
+class ClusterLookup(Protocol):
     """The cached cluster data that highlighting needs. No method may block."""
 
     def has(self, kind: str, name: str) -> bool | None:
@@ -56,13 +56,13 @@ class Span:
     message: str = ""
 
 
-class Marks:
+class LineHighlighter:
     """A collector of the highlighting spans of one logical line.
 
     `starts` holds the offset of each physical line. `finished` is whether the last word is complete.
     """
 
-    def __init__(self, line: LogicalLine, starts: list[int], known: Known, finished: bool) -> None:
+    def __init__(self, line: LogicalLine, starts: list[int], known: ClusterLookup, finished: bool) -> None:
         self._line, self._starts, self._known, self._finished = line, starts, known, finished
         self.found: list[Span] = []
 
@@ -131,9 +131,9 @@ class Marks:
 
     def _unusable_values(self, words: list[Word], keyword: str, element: Any) -> Iterator[tuple[Word, str]]:
         """Yield the words whose values are invalid for the cluster or the agent, with their errors."""
-        faults = [*attribute_faults(element), *default_faults(element, keyword)]
+        faults = [*find_invalid_attributes(element), *find_invalid_defaults(element, keyword)]
         if keyword in ("primitive", "rsc_template") and len(words) > 2:
-            faults += parameter_faults(element, self._known.parameters(words[2].text) or {})
+            faults += find_invalid_parameters(element, self._known.parameters(words[2].text) or {})
         for fault in faults:
             word = next(
                 (
@@ -146,7 +146,7 @@ class Marks:
             )
             if word is not None:
                 yield word, f"{fault.text()} ({fault.hint})"
-        for strange in rule_faults(element):
+        for strange in find_rule_errors(element):
             word = next((w for w in words[2:] if w.text == strange.word), None)
             if word is not None:
                 yield word, f"{strange.text} ({strange.hint})"
@@ -182,7 +182,7 @@ class Marks:
                 and equals
                 and name != "description"
                 and name[:1] not in "$@"
-                and not (is_fence_agent(words[2].text) and is_for_the_fencer(name))
+                and not (is_fence_agent(words[2].text) and is_fencer_parameter(name))
                 and (name.replace("-", "_") not in parameters and name not in parameters)
             ):
                 near = difflib.get_close_matches(name, parameters, 1)
@@ -190,15 +190,17 @@ class Marks:
                 yield word, f"{words[2].text} has no parameter {name}{hint}"
 
 
-def marked_lines(text: str, known: Known, look: Callable[[Marks, list[Word], bool], None]) -> list[Span]:
+def highlight_lines(
+    text: str, known: ClusterLookup, look: Callable[[LineHighlighter, list[Word], bool], None]
+) -> list[Span]:
     """Return a text's spans in order. `look` highlights one line's words, given whether the last one is complete."""
     starts = [0]
     for raw in text.split("\n"):
         starts.append(starts[-1] + len(raw) + 1)
     found: list[Span] = []
     for line in logical_lines(text):
-        words, finished = words_of(line, text)
-        marks = Marks(line, starts, known, finished)
+        words, finished = split_partial_line(line, text)
+        marks = LineHighlighter(line, starts, known, finished)
         look(marks, words, finished)
         found += marks.found
     found += [
@@ -209,20 +211,20 @@ def marked_lines(text: str, known: Known, look: Callable[[Marks, list[Word], boo
     return sorted(found, key=lambda span: span.start)
 
 
-def statement_spans(text: str, known: Known) -> list[Span]:
+def statement_spans(text: str, known: ClusterLookup) -> list[Span]:
     """Return the highlighting spans for a text of crm statements."""
 
-    def look(marks: Marks, words: list[Word], finished: bool) -> None:
+    def look(marks: LineHighlighter, words: list[Word], finished: bool) -> None:
         if words:
             right = words[0].text.lower() in (*KEYWORDS, "monitor", "xml")
             marks.add(words[0], "command" if right or (len(words) == 1 and not finished) else "wrong", _NO_STATEMENT)
             if right and words[0].text.lower() != "xml":
                 marks.statement(words)
 
-    return marked_lines(text, known, look)
+    return highlight_lines(text, known, look)
 
 
-def first_fault(found: list[Span]) -> Span | None:
+def first_error_span(found: list[Span]) -> Span | None:
     return next((span for span in found if span.kind == "wrong"), None)
 
 

@@ -63,13 +63,13 @@ class NodeAgents:
             f"(cd {folder} && ls -d */* | sed 's|/|:|; s|^|ocf:|'); "
             "(cd /usr/sbin && ls -d fence_* | sed 's|^|stonith:|'); true"
         )
-        answers = ask_others(self._environ, command) or ()
+        answers = run_on_other_nodes(self._environ, command) or ()
         return sorted({name for answer in answers for name in (answer.said or "").split()})
 
     def _asked(self, standard: str, provider: str, agent: str) -> list[Answer] | None:
         key = (standard, provider, agent)
         if key not in self._known:
-            self._known[key] = ask_others(self._environ, self._command(*key))
+            self._known[key] = run_on_other_nodes(self._environ, self._command(*key))
         return self._known[key]
 
     def _command(self, standard: str, provider: str, agent: str) -> str:
@@ -88,17 +88,17 @@ class NodeAgents:
         }.get(standard, "false")
 
 
-def ask_others(environ: Mapping[str, str], command: str) -> list[Answer] | None:
+def run_on_other_nodes(environ: Mapping[str, str], command: str) -> list[Answer] | None:
     """Run a shell command on all other nodes in parallel. Return their results, or None if the nodes are unknown."""
     try:
         hosts = [host for host in all_hosts(environ) if not host.local]
     except HashellError:
         return None
     with ThreadPoolExecutor(max_workers=16) as pool:
-        return list(pool.map(lambda host: _answer(host, command), hosts))
+        return list(pool.map(lambda host: _run_on_host(host, command), hosts))
 
 
-def _answer(host: Host, command: str) -> Answer:
+def _run_on_host(host: Host, command: str) -> Answer:
     try:
         done = replace(host, seconds=_SECONDS).run(command)
     except HashellError:

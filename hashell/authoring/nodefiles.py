@@ -6,7 +6,7 @@ import shlex
 import time
 from collections.abc import Callable, Mapping
 
-from hashell.authoring.nodeagents import ask_others
+from hashell.authoring.nodeagents import run_on_other_nodes
 from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
 
@@ -35,7 +35,7 @@ class NodeFiles:
                 return True
         except HashellError:
             return None
-        answers = ask_others(self._environ, command)
+        answers = run_on_other_nodes(self._environ, command)
         if answers is not None and any(answer.said is not None for answer in answers):
             return True
         return None if answers is None or any(answer.silent for answer in answers) else False

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 
-from hashell.authoring.nodeagents import ask_others
+from hashell.authoring.nodeagents import run_on_other_nodes
 from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -34,7 +34,7 @@ class NodeNetworks:
             routes = self._routes(others)
             if routes is None:
                 return None
-            if any(ip_address(address) in network for each in routes for network in networks_in(each)):
+            if any(ip_address(address) in network for each in routes for network in parse_connected_networks(each)):
                 return True
         return False
 
@@ -52,24 +52,24 @@ class NodeNetworks:
     def _routes(self, others: bool) -> list[str] | None:
         known = self._known.get(others)
         if known is None or self._clock() - known[0] > _KNOWN_SECONDS:
-            known = self._clock(), self._elsewhere() if others else self._here()
+            known = self._clock(), self._read_remote_routes() if others else self._read_local_routes()
             self._known[others] = known
         return known[1]
 
-    def _here(self) -> list[str] | None:
+    def _read_local_routes(self) -> list[str] | None:
         with suppress(HashellError):
             done = this_host().run(_ROUTES)
             return None if done.returncode else [done.stdout.decode(errors="replace")]
         return None
 
-    def _elsewhere(self) -> list[str] | None:
-        answers = ask_others(self._environ, _ROUTES)
+    def _read_remote_routes(self) -> list[str] | None:
+        answers = run_on_other_nodes(self._environ, _ROUTES)
         if answers is None or any(answer.said is None for answer in answers):
             return None
         return [answer.said or "" for answer in answers]
 
 
-def networks_in(routes: str) -> list[Network]:
+def parse_connected_networks(routes: str) -> list[Network]:
     """Return the directly connected networks in the output of `ip route`."""
     found = []
     for line in routes.splitlines():

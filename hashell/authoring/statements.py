@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.authoring.candidates import Candidate, Source
-from hashell.grammar.agents import AgentInfo, Parameter, named_agent
+from hashell.grammar.agents import AgentInfo, Parameter, resolve_agent_name
 from hashell.grammar.check import META_ATTRIBUTES
 from hashell.model.clusteroptions import PROPERTIES
 from hashell.model.diagnostics import HashellError
@@ -47,20 +47,20 @@ def complete_statement(source: Source, words: list[str], current: str) -> list[C
     """Return completions for the partial word `current`. `words` precede it and start with the statement keyword."""
     keyword, given = words[0], words[1:]
     try:
-        if "=" in current and (found := _values_of(source, keyword, given, current.partition("=")[0])):
+        if "=" in current and (found := _complete_value(source, keyword, given, current.partition("=")[0])):
             return found
         if keyword in ("primitive", "resource", "rsc_template"):
-            return _primitive(source, given)
+            return _complete_primitive(source, given)
         if keyword in ("group", "clone"):
-            return _container(source, keyword, given)
+            return _complete_container(source, keyword, given)
         if keyword == "location":
-            return _location(source, given)
+            return _complete_location(source, given)
         if keyword in ("colocation", "collocation", "order", "rsc_ticket"):
-            return _ordered(source, keyword, given)
+            return _complete_constraint(source, keyword, given)
     except HashellError:
         return []
     if keyword in ("property", "rsc_defaults", "op_defaults"):
-        return _options(source, keyword)
+        return _complete_options(source, keyword)
     if keyword in ("node",) and not given:
         return source.values("nodes")
     if keyword == "monitor" and not given:
@@ -85,7 +85,7 @@ _VALUES = {"on-fail": ("restart", "ignore", "block", "stop", "standby", "fence",
            "resource-discovery": ("always", "never", "exclusive")}  # fmt: skip
 
 
-def _values_of(source: Source, keyword: str, given: list[str], name: str) -> list[Candidate]:
+def _complete_value(source: Source, keyword: str, given: list[str], name: str) -> list[Candidate]:
     """Return `name=value` completions from an attribute's known values or from the agent's metadata."""
     words, about = _VALUES.get(name, ()), ""
     if keyword == "property" and name in PROPERTIES:
@@ -103,14 +103,14 @@ def _values_of(source: Source, keyword: str, given: list[str], name: str) -> lis
 def _agent(source: Source, spec: str) -> AgentInfo | None:
     agents = source.agents
     if not spec.startswith("@"):
-        return agents.info(*named_agent(agents, spec))
+        return agents.info(*resolve_agent_name(agents, spec))
     template = source.config.find(spec[1:])
     if template is None:
         return None
     return agents.info(*source.config.query.agent(template))
 
 
-def _primitive(source: Source, given: list[str]) -> list[Candidate]:
+def _complete_primitive(source: Source, given: list[str]) -> list[Candidate]:
     if not given:
         return []
     if len(given) == 1:
@@ -121,7 +121,7 @@ def _primitive(source: Source, given: list[str]) -> list[Candidate]:
     if section in ("params", ""):
         used = [w.split("=")[0] for w in given[2:]]
         found = [
-            Candidate(f"{p.name}=", _about(p))
+            Candidate(f"{p.name}=", _describe_parameter(p))
             for p in (info.parameters.values() if info is not None else ())
             if p.name not in used
         ]
@@ -129,11 +129,11 @@ def _primitive(source: Source, given: list[str]) -> list[Candidate]:
     if section == "meta":
         return [Candidate(f"{name}=", "meta attribute") for name in sorted(META_ATTRIBUTES)] + keywords
     if section == "op":
-        return _operation(info, after) + (keywords if after else [])
+        return _complete_operation(info, after) + (keywords if after else [])
     return keywords
 
 
-def _about(parameter: Parameter) -> str:
+def _describe_parameter(parameter: Parameter) -> str:
     """Format a parameter's short description, type and default."""
     kind = parameter.kind + (f", default {parameter.default}" if parameter.default else "")
     return f"{'required: ' if parameter.required else ''}{parameter.short} ({kind})"
@@ -151,7 +151,7 @@ def _section(words: list[str]) -> tuple[str, list[str]]:
     return section, after
 
 
-def _operation(info: AgentInfo | None, after: list[str]) -> list[Candidate]:
+def _complete_operation(info: AgentInfo | None, after: list[str]) -> list[Candidate]:
     actions = info.actions if info is not None else ()
     if not after:
         names = dict.fromkeys(a.name for a in actions if a.name not in ("meta-data", "validate-all"))
@@ -168,7 +168,7 @@ def _operation(info: AgentInfo | None, after: list[str]) -> list[Candidate]:
     ]
 
 
-def _container(source: Source, keyword: str, given: list[str]) -> list[Candidate]:
+def _complete_container(source: Source, keyword: str, given: list[str]) -> list[Candidate]:
     if not given:
         return []
     if "meta" in given:
@@ -186,7 +186,7 @@ def _container(source: Source, keyword: str, given: list[str]) -> list[Candidate
     return free + (keywords if len(given) > 1 else [])
 
 
-def _location(source: Source, given: list[str]) -> list[Candidate]:
+def _complete_location(source: Source, given: list[str]) -> list[Candidate]:
     if not given:
         return []
     if len(given) == 1:
@@ -205,7 +205,7 @@ def _location(source: Source, given: list[str]) -> list[Candidate]:
     ]
 
 
-def _ordered(source: Source, keyword: str, given: list[str]) -> list[Candidate]:
+def _complete_constraint(source: Source, keyword: str, given: list[str]) -> list[Candidate]:
     if not given:
         return []
     if len(given) == 1:
@@ -221,7 +221,7 @@ def _ordered(source: Source, keyword: str, given: list[str]) -> list[Candidate]:
     return [c for c in source.values("resources") if c.text not in given]
 
 
-def _options(source: Source, keyword: str) -> list[Candidate]:
+def _complete_options(source: Source, keyword: str) -> list[Candidate]:
     if keyword == "property":
         return [Candidate(f"{c.text}=", c.about) for c in source.values("properties")]
     if keyword == "rsc_defaults":

@@ -32,7 +32,7 @@ def split_partial(text: str, *, strict: bool = False) -> tuple[list[str], str] |
     return words[:-1], words[-1] if words else ""
 
 
-def joined(text: str) -> str:
+def join_continuations(text: str) -> str:
     """Return the last logical line of `text`, joining backslash continuations as the crm parser does."""
     *before, last = text.split("\n")
     out = ""
@@ -45,12 +45,12 @@ def joined(text: str) -> str:
     return out + (last.lstrip() if out else last)
 
 
-def unfinished(text: str) -> bool:
+def needs_continuation(text: str) -> bool:
     """Return whether the input continues on the next line, after a trailing backslash or an open quote."""
-    return text.rstrip(" ").endswith("\\") or split_partial(joined(text), strict=True) is None
+    return text.rstrip(" ").endswith("\\") or split_partial(join_continuations(text), strict=True) is None
 
 
-def words_of(line: LogicalLine, text: str) -> tuple[list[Word], bool]:
+def split_partial_line(line: LogicalLine, text: str) -> tuple[list[Word], bool]:
     """Return the words of the last line of `text`, and whether the final one is complete. Tolerates open quotes."""
     finished = not text or text[-1].isspace()
     for closing in ("", '"', "'"):

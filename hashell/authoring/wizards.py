@@ -105,10 +105,10 @@ class Wizard:
                 raise failed(
                     f"{self.name}: {parameter.name}={value} {problem}", parameter.about, reason="invalid-value"
                 )
-            if parameter.like and len(items(value)) != len(items(found[parameter.like])):
+            if parameter.like and len(split_list_value(value)) != len(split_list_value(found[parameter.like])):
                 raise failed(
-                    f"{self.name}: {parameter.name} has {len(items(value))} items and {parameter.like} has "
-                    f"{len(items(found[parameter.like]))}",
+                    f"{self.name}: {parameter.name} has {len(split_list_value(value))} items and {parameter.like} has "
+                    f"{len(split_list_value(found[parameter.like]))}",
                     "give both lists the same number of items",
                     reason="conflicting-arguments",
                 )
@@ -119,35 +119,35 @@ class Wizard:
         values = self.values(given)
         lines: list[str] = []
         for line in self.text.strip().splitlines():
-            lines += _line(line, values)
+            lines += _expand_line(line, values)
         from hashell.grammar.formatter import format_text
 
         return format_text("\n".join(lines) + "\n")
 
 
-def items(value: str) -> list[str]:
+def split_list_value(value: str) -> list[str]:
     """Split a list value at commas and whitespace."""
     return [item for item in re.split(r"[,\s]+", value) if item]
 
 
-def _line(line: str, values: Mapping[str, str]) -> list[str]:
+def _expand_line(line: str, values: Mapping[str, str]) -> list[str]:
     match = _CONDITION.match(line)
     if match is None:
-        return [_filled(line, values)]
+        return [_substitute_values(line, values)]
     sign, name, rest = match.groups()
     if sign == "*":
-        lists = {f"{key}.item": items(value) for key, value in values.items()}
+        lists = {f"{key}.item": split_list_value(value) for key, value in values.items()}
         return [
-            _filled(
+            _substitute_values(
                 rest,
                 {**values, "item": item, **{key: found[index] for key, found in lists.items() if index < len(found)}},
             )
-            for index, item in enumerate(items(values[name]))
+            for index, item in enumerate(split_list_value(values[name]))
         ]
-    return [_filled(rest, values)] if bool(values[name]) == (sign == "?") else []
+    return [_substitute_values(rest, values)] if bool(values[name]) == (sign == "?") else []
 
 
-def _filled(line: str, values: Mapping[str, str]) -> str:
+def _substitute_values(line: str, values: Mapping[str, str]) -> str:
     words = []
     for word in line.split(" "):
         name, equals, template = word.partition("=")
@@ -160,7 +160,7 @@ def _filled(line: str, values: Mapping[str, str]) -> str:
 
 
 # crmsh scripts that have no wizard, and the commands that replace them.
-_ELSEWHERE = {"health": "cluster health", "check-uptime": "cluster run uptime"}
+_REPLACEMENT_COMMANDS = {"health": "cluster health", "check-uptime": "cluster run uptime"}
 
 
 def _files() -> dict[str, Path]:
@@ -169,7 +169,7 @@ def _files() -> dict[str, Path]:
     return {path.stem: path for folder in (LIBRARY, *reversed(own)) for path in folder.glob("*.toml")}
 
 
-def _also_called(name: str) -> str:
+def _resolve_alias(name: str) -> str:
     """Return the wizard that has this crmsh script name as an alias, or ''."""
     for stem, path in sorted(_files().items()):
         first = path.read_text(encoding="utf-8", errors="replace").partition("\n")[0]
@@ -180,20 +180,22 @@ def _also_called(name: str) -> str:
 
 def is_wizard(name: str) -> bool:
     """Return whether `name` is a wizard or a crmsh alias for one."""
-    return name in _files() or bool(_also_called(name))
+    return name in _files() or bool(_resolve_alias(name))
 
 
 def load_wizard(name: str) -> Wizard:
     """Load a wizard by its name or crmsh alias. Raises HashellError."""
     files = _files()
     if name not in files:
-        name = _also_called(name) or name
+        name = _resolve_alias(name) or name
     path = files.get(name)
     if path is None:
         near = difflib.get_close_matches(name, wizard_names(), 1)
-        if name in _ELSEWHERE:
+        if name in _REPLACEMENT_COMMANDS:
             raise failed(
-                f"there is no script {name}", f"use this command instead: {_ELSEWHERE[name]}", reason="no-such-script"
+                f"there is no script {name}",
+                f"use this command instead: {_REPLACEMENT_COMMANDS[name]}",
+                reason="no-such-script",
             )
         raise failed(
             f"there is no script {name}",

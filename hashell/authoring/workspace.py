@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
-from hashell.authoring.yielding import without_changes_of
+from hashell.authoring.yielding import revert_resources
 from hashell.client.diagnostics import Conflict, Note
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
@@ -22,8 +22,8 @@ from hashell.grammar.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.advice import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.secrets import has_secrets, masked_lines
-from hashell.model.threeway import Clash, merge, same
+from hashell.model.secrets import has_secrets, redact_diff
+from hashell.model.threeway import MergeConflict, are_elements_equal, merge
 from hashell.model.version import CibVersion
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class Dialogue(Protocol):
 
 
 @dataclass(frozen=True)
-class Choices:
+class WorkspaceOptions:
     """The user's preferences for displaying and validating configurations."""
 
     sort: bool = True  # show objects sorted by id instead of in document order
@@ -63,7 +63,7 @@ class Choices:
 
 
 @dataclass(frozen=True)
-class _Step:
+class _UndoStep:
     """An undo step: an earlier working copy and the CIB on which it was based."""
 
     base: Element
@@ -71,23 +71,23 @@ class _Step:
 
     def after(self, base: Element) -> Element:
         """Return this step's working copy rebased onto `base`. Raises HashellError on a conflict."""
-        return self.root if base is self.base else _merged(self.base, self.root, base)
+        return self.root if base is self.base else _merge_or_raise(self.base, self.root, base)
 
 
 class Workspace:
     """A working copy of the CIB, with undo, validation, merging and commit."""
 
-    def __init__(self, connection: Connection, dialogue: Dialogue, choices: Choices | None = None) -> None:
+    def __init__(self, connection: Connection, dialogue: Dialogue, choices: WorkspaceOptions | None = None) -> None:
         self._connection, self._dialogue = connection, dialogue
-        self._choices = choices or Choices()
+        self._choices = choices or WorkspaceOptions()
         self.parser = CrmParser()
         self.agents = ClusterAgents(connection)
         self.config: Configuration
         self._original: Configuration | None = None
         self._start: bytes | None = None  # canonical text of the base CIB, computed on first use
         self._base: Element
-        self._earlier: list[_Step] = []
-        self._later: list[_Step] = []  # redo stack
+        self._earlier: list[_UndoStep] = []
+        self._later: list[_UndoStep] = []  # redo stack
         self._said: list[CheckError] = []  # errors already reported that still apply
         self._refused = b""
         self._planned: tuple[bytes, object] = (b"", None)  # the working copy last previewed, and that plan
@@ -109,7 +109,7 @@ class Workspace:
         self._original = None
         self.config = Configuration(cib, self.agents, self.parser)  # changes are made to a copy
         self._start = None
-        self._prefer(self.config)
+        self._apply_preferences(self.config)
 
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
         """Rebase the working copy onto the `current` CIB, keeping the pending changes.
@@ -118,15 +118,15 @@ class Workspace:
         with Conflict and changes nothing.
         """
         theirs = [name for name, is_ours in (settled or {}).items() if not is_ours]
-        ours = without_changes_of(theirs, self._base, self.config.root) if theirs else self.config.root
-        self.config.root = _merged(self._base, ours, current, settled)
+        ours = revert_resources(theirs, self._base, self.config.root) if theirs else self.config.root
+        self.config.root = _merge_or_raise(self._base, ours, current, settled)
         self._base, self._original, self._start = current, None, None
         if settled:  # resolve the undo history too, so that undo does not ask again
             for steps in (self._earlier, self._later):
                 merged = [merge(step.base, step.root, current, settled) for step in steps]
-                steps[:] = [_Step(current, one.root) for one in merged if not one.clashes]
+                steps[:] = [_UndoStep(current, one.root) for one in merged if not one.clashes]
 
-    def clashes(self, current: Element) -> tuple[Clash, ...]:
+    def clashes(self, current: Element) -> tuple[MergeConflict, ...]:
         """Return the conflicts between the pending changes and the `current` CIB."""
         return merge(self._base, self.config.root, current).clashes
 
@@ -140,35 +140,35 @@ class Workspace:
         """The unmodified configuration, built on first use."""
         if self._original is None:
             self._original = Configuration(self._base, self.agents, self.parser)
-            self._prefer(self._original)
+            self._apply_preferences(self._original)
         return self._original
 
-    def choose(self, choices: Choices) -> None:
+    def choose(self, choices: WorkspaceOptions) -> None:
         """Apply new user preferences."""
         self._choices = choices
         for config in (self.config, *([self._original] if self._original is not None else [])):
-            self._prefer(config)
+            self._apply_preferences(config)
 
-    def _prefer(self, config: Configuration) -> None:
+    def _apply_preferences(self, config: Configuration) -> None:
         config.sort, config.obscure = self._choices.sort, self._choices.hidden
 
     @property
     def pending(self) -> bool:
-        return self._differs(_text(self.config))
+        return self._differs(_canonical_text(self.config))
 
     def _differs(self, text: bytes) -> bool:
         if self._start is None:
-            self._start = _text(self.original)
+            self._start = _canonical_text(self.original)
         return self._start != text
 
     def mark_planned(self, plan: object) -> None:
         """Record that `plan` was shown as the preview of the pending changes."""
-        self._planned = _text(self.config), plan
+        self._planned = _canonical_text(self.config), plan
 
     @property
     def only_planned(self) -> bool:
         """Whether the working copy is unchanged since the last preview."""
-        return bool(self._planned[0]) and self._planned[0] == _text(self.config)
+        return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
         """Return whether exactly this plan was last shown for the current working copy."""
@@ -199,9 +199,9 @@ class Workspace:
             return self.config.root
         base = current if replace else self._base
         try:
-            return _merged(base, self.config.root, current)
+            return _merge_or_raise(base, self.config.root, current)
         except HashellError:
-            self._tell_overlap(base, self.config.root, current)
+            self._show_conflicts(base, self.config.root, current)
             raise
 
     # -- changes -------------------------------------------------------------------------------------------
@@ -214,7 +214,7 @@ class Workspace:
         """
         with self.config.attempt() as before:
             yield before
-        self._earlier.append(_Step(self._base, before))
+        self._earlier.append(_UndoStep(self._base, before))
         del self._earlier[:-UNDO_DEPTH]
         self._later.clear()
         notes, self.config.notes = self.config.notes, []
@@ -232,13 +232,13 @@ class Workspace:
     def _warn(self, before: Element) -> None:
         """Warn about errors in the objects that were just changed."""
         from hashell.grammar.check import check
-        from hashell.grammar.selection import changed
+        from hashell.grammar.selection import find_changed_objects
 
-        if self._hidden():
+        if self._is_restricted_by_acls():
             return
         with suppress(HashellError):  # agents that are not installed here are looked for on the nodes
             self._connection.cluster()
-        elements = changed(self.config, Configuration(before, self.agents, self.parser))
+        elements = find_changed_objects(self.config, Configuration(before, self.agents, self.parser))
         names = [object_id(element) for element in elements]
         found = [f for f in check(self.config, elements) if isinstance(f, CheckError) and f.owner in names]
         new = [f for f in found if f not in self._said]
@@ -253,14 +253,14 @@ class Workspace:
         """Redo the last undone change. Return False if there is none."""
         return self._step(self._later, self._earlier)
 
-    def _step(self, source: list[_Step], target: list[_Step]) -> bool:
+    def _step(self, source: list[_UndoStep], target: list[_UndoStep]) -> bool:
         """Restore the latest differing step from `source`, and push the current state onto `target`."""
         self._said.clear()
-        current, now = _text(self.config), _Step(self._base, self.config.root)
+        current, now = _canonical_text(self.config), _UndoStep(self._base, self.config.root)
         while source:
             self.config.root = source[-1].after(self._base)
             source.pop()
-            if _text(self.config) != current:
+            if _canonical_text(self.config) != current:
                 target.append(now)
                 return True
         return False
@@ -285,7 +285,7 @@ class Workspace:
         if texts[0] == texts[1] and self.pending:  # invisible in crm syntax, such as the schema or element order
             texts = [_xml_text(config) for config in (self.original, self.config)]
         before, after = (text.splitlines() for text in texts)
-        return masked_lines(difflib.unified_diff(before, after, lineterm=""), *texts)[2:]
+        return redact_diff(difflib.unified_diff(before, after, lineterm=""), *texts)[2:]
 
     def diff_of(self, names: Iterable[str]) -> list[str]:
         """Return redacted diffs of the named objects, each with full context and no hunk headers."""
@@ -295,7 +295,7 @@ class Workspace:
         for name in names:
             there = [(config, config.find(name)) for config in (self.original, self.config)]
             texts = ["" if e is None else config.text_of(e, config.style(reveal=True)) for config, e in there]
-            found += masked_lines(changed_lines(*(text.splitlines() for text in texts)), *texts)
+            found += redact_diff(changed_lines(*(text.splitlines() for text in texts)), *texts)
         return found
 
     def findings(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
@@ -310,48 +310,51 @@ class Workspace:
 
         Nothing is checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
         """
-        if self._hidden():
+        if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
             return [], []
-        from hashell.authoring.addresses import taken_addresses
-        from hashell.authoring.fencing import lost_fencing
+        from hashell.authoring.addresses import check_duplicate_addresses
+        from hashell.authoring.fencing import check_fencing_loss
         from hashell.grammar.check import check
-        from hashell.grammar.checkfiles import absent_cards, absent_files
-        from hashell.grammar.schema_rules import schema_faults
-        from hashell.grammar.selection import changed
+        from hashell.grammar.checkfiles import check_files_exist, check_interfaces_exist
+        from hashell.grammar.schema_rules import find_schema_errors
+        from hashell.grammar.selection import find_changed_objects
 
-        elements = self.config.objects() if everything else changed(self.config, self.original)
-        found = self._with_old_ones_allowed(check(self.config, elements))
+        elements = self.config.objects() if everything else find_changed_objects(self.config, self.original)
+        found = self._downgrade_existing_errors(check(self.config, elements))
         if not everything:
-            found = self._with_strange_nodes_refused([*found, *self._new_beside(found)])
+            found = self._reject_unknown_nodes([*found, *self._new_findings_in_unchanged(found)])
             found = self._downgrade_cycles(found)
-        found += absent_files(self.config, elements, self.agents.has_file)
-        found += absent_cards(self.config, elements, self.agents.has_file)
-        found += [*taken_addresses(self.original, self.config), *lost_fencing(self.original, self.config)]
-        return schema_faults(self.config), found
+        found += check_files_exist(self.config, elements, self.agents.has_file)
+        found += check_interfaces_exist(self.config, elements, self.agents.has_file)
+        found += [
+            *check_duplicate_addresses(self.original, self.config),
+            *check_fencing_loss(self.original, self.config),
+        ]
+        return find_schema_errors(self.config), found
 
-    def _new_beside(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
+    def _new_findings_in_unchanged(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
         """Return new findings for unchanged resources whose container or constraints were changed or deleted."""
         from hashell.grammar.check import check_objects
-        from hashell.grammar.selection import left_alone
+        from hashell.grammar.selection import find_indirectly_affected
 
-        beside = left_alone(self.config, self.original)
+        beside = find_indirectly_affected(self.config, self.original)
         if not beside:
             return []
         before = [self.original.find(object_id(element)) for element in beside]
         old = check_objects(self.original, [element for element in before if element is not None])
         return [each for each in check_objects(self.config, beside) if each not in old and each not in found]
 
-    def _with_old_ones_allowed(self, found: list[Diagnostic]) -> list[Diagnostic]:
+    def _downgrade_existing_errors(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Downgrade errors that the cluster already has to warnings, so that they do not block other changes."""
-        from hashell.grammar.check import unusable_values
-        from hashell.grammar.checkclones import doubled
+        from hashell.grammar.check import check_value_types
+        from hashell.grammar.checkclones import check_unsafe_clones
 
         if not any(isinstance(f, (UnusableValue, OneNodeOnly)) for f in found):
             return found
         objects = list(self.original.objects())
-        old = [f for element in objects for f in unusable_values(self.original, element)]
-        old += doubled(self.original, objects)
+        old = [f for element in objects for f in check_value_types(self.original, element)]
+        old += check_unsafe_clones(self.original, objects)
         return [_as_warning(f) if f in old else f for f in found]
 
     def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:
@@ -382,13 +385,13 @@ class Workspace:
                 return any(each.constraints == cycle.constraints for each in list_order_cycles(cib))
         return True
 
-    def _with_strange_nodes_refused(self, found: list[Diagnostic]) -> list[Diagnostic]:
+    def _reject_unknown_nodes(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Upgrade new references to unknown nodes to errors, unless they were loaded from a file."""
-        from hashell.grammar.check import unknown_nodes
+        from hashell.grammar.check import check_constraint_nodes
 
         if not any(isinstance(f, UnknownNode) for f in found):
             return found
-        old = [f.message for element in self.original.objects() for f in unknown_nodes(self.original, element)]
+        old = [f.message for element in self.original.objects() for f in check_constraint_nodes(self.original, element)]
         return [
             CheckError(owner=f.owner, message=f.message, hint=f"{f.hint} {_LATER}".lstrip())
             if isinstance(f, UnknownNode) and f.message not in old and f.owner not in self.loaded
@@ -412,11 +415,11 @@ class Workspace:
         `last` skips reloading the working copy afterwards. `known` lists pre-existing findings to ignore. `shown` is
         the CIB that the user approved: any other result is a Conflict, even if only unrelated objects differ.
         """
-        text = _text(self.config)
+        text = _canonical_text(self.config)
         if not self._differs(text):
             return False
         if shown is not None:
-            _agree(shown, self.config.root)
+            _require_same_configuration(shown, self.config.root)
         self._refused = text
         cluster = self._connection.cluster()  # fails early if the cluster is not running
         self._approve(force, known)
@@ -447,7 +450,7 @@ class Workspace:
     @property
     def was_refused(self) -> bool:
         """Whether a commit of exactly these changes has already failed."""
-        return bool(self._refused) and self._refused == _text(self.config)
+        return bool(self._refused) and self._refused == _canonical_text(self.config)
 
     def _commit(self, shown: Element | None) -> None:
         """Send the changes, merging them with non-conflicting concurrent commits. Raises HashellError."""
@@ -459,32 +462,36 @@ class Workspace:
                 cib.root = mine
                 return
             meanwhile.append(cib.root)
-            merged = _merged(base, mine, cib.root)
+            merged = _merge_or_raise(base, mine, cib.root)
             if shown is not None:
-                _agree(shown, merged)
+                _require_same_configuration(shown, merged)
             cib.root = merged
 
         try:
             self._connection.change(edit, read=base)
         except HashellError as error:
             if meanwhile and isinstance(error.diagnostics[0], Conflict):
-                self._tell_overlap(base, mine, meanwhile[-1])
+                self._show_conflicts(base, mine, meanwhile[-1])
             raise
         # not just a version bump
-        if meanwhile and not same(base.find("configuration"), meanwhile[-1].find("configuration")):
+        if meanwhile and not are_elements_equal(base.find("configuration"), meanwhile[-1].find("configuration")):
             self._note("another user changed other parts of the configuration meanwhile; both changes are kept")
 
-    def _tell_overlap(self, base: Element, mine: Element, current: Element) -> None:
+    def _show_conflicts(self, base: Element, mine: Element, current: Element) -> None:
         """Print a diff for each object that was changed both here and by a concurrent commit."""
-        from hashell.authoring.changedlines import changed_lines, lines_of
-        from hashell.grammar.selection import changed
+        from hashell.authoring.changedlines import changed_lines, statement_lines
+        from hashell.grammar.selection import find_changed_objects
 
         before, ours, theirs = (Configuration(c, self.agents, self.parser) for c in (base, mine, current))
-        touched = {object_id(e): None for e in [*changed(ours, before), *changed(before, ours)]}
-        other = {object_id(e): None for e in [*changed(theirs, before), *changed(before, theirs)]}
+        touched = {
+            object_id(e): None for e in [*find_changed_objects(ours, before), *find_changed_objects(before, ours)]
+        }
+        other = {
+            object_id(e): None for e in [*find_changed_objects(theirs, before), *find_changed_objects(before, theirs)]
+        }
         for name in [name for name in other if name in touched]:
             self._dialogue.out(f"{name} as it is now (-) and as you want it (+):")
-            for line in changed_lines(lines_of(theirs, name), lines_of(ours, name)):
+            for line in changed_lines(statement_lines(theirs, name), statement_lines(ours, name)):
                 self._dialogue.out(f"  {line}")
 
     def _approve(self, force: bool, known: Collection[Diagnostic] = ()) -> None:
@@ -522,22 +529,24 @@ class Workspace:
 
             self._dialogue.tell(*self._connection.run(check_timing(cluster.source.settings, settings)).hazards)
 
-    def _hidden(self) -> bool:
-        from hashell.client.cibcommands import partly_seen
+    def _is_restricted_by_acls(self) -> bool:
+        from hashell.client.cibcommands import is_acl_filtered
 
-        return partly_seen(self._base) and self._connection.cluster().live
+        return is_acl_filtered(self._base) and self._connection.cluster().live
 
     def _note(self, message: str) -> None:
         self._dialogue.tell(Note(message=message))
 
 
-def _agree(shown: Element, wanted: Element) -> None:
+def _require_same_configuration(shown: Element, wanted: Element) -> None:
     """Raise HashellError with Conflict if the two CIBs have different configurations."""
-    if not same(shown.find("configuration"), wanted.find("configuration")):
+    if not are_elements_equal(shown.find("configuration"), wanted.find("configuration")):
         raise HashellError(Conflict(expected=str(CibVersion.of(shown)), found=str(CibVersion.of(wanted))))
 
 
-def _merged(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> Element:
+def _merge_or_raise(
+    base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None
+) -> Element:
     """Return `current` with the changes from `base` to `mine`. Raises HashellError with Conflict if they clash."""
     merged = merge(base, mine, current, settled)
     if merged.clashes:
@@ -553,7 +562,7 @@ def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
     if not isinstance(finding, CheckError) or finding.owner not in names or commands_in(finding.hint):
         return finding
     opens = f"`configure edit {finding.owner}` opens it"
-    return finding.but(hint=f"{finding.hint}; {opens}" if finding.hint else opens)
+    return finding.copy_with(hint=f"{finding.hint}; {opens}" if finding.hint else opens)
 
 
 def is_fatal(finding: Diagnostic) -> bool:
@@ -574,7 +583,7 @@ def _xml_text(config: Configuration) -> str:
     return f'<cib validate-with="{config.schema}">\n{pretty(config.configuration)}'
 
 
-def _text(config: Configuration) -> bytes:
+def _canonical_text(config: Configuration) -> bytes:
     """Return the canonical configuration and schema name, for comparing two CIBs.
 
     Canonical XML is needed because other tools write attributes in a different order.

@@ -13,7 +13,7 @@ Element = etree._Element
 _ALONE = ("primitive", "template")
 
 
-def without_changes_of(names: Iterable[str], base: Element, mine: Element) -> Element:
+def revert_resources(names: Iterable[str], base: Element, mine: Element) -> Element:
     """Return a copy of `mine` with the named resources reset to `base`. Members added to a group move back out."""
     root, known = copy.deepcopy(mine), _by_name(base)
     for name in names:
@@ -26,7 +26,7 @@ def without_changes_of(names: Iterable[str], base: Element, mine: Element) -> El
         elif old.tag == "group":
             new.addnext(_with_members(old, here))
             for member in new.findall("primitive"):
-                _put_back(member, known.get(member.get("id", "")), here, root)
+                _restore_position(member, known.get(member.get("id", "")), here, root)
         else:
             continue
         new.getparent().remove(new)  # type: ignore[union-attr]  # it is in the resources
@@ -46,19 +46,19 @@ def _with_members(group: Element, here: dict[str, Element]) -> Element:
     return result
 
 
-def _put_back(resource: Element, old: Element | None, here: dict[str, Element], root: Element) -> None:
+def _restore_position(resource: Element, old: Element | None, here: dict[str, Element], root: Element) -> None:
     """Move a resource back to its original position, or to the top level if it is new."""
     for after in old.itersiblings() if old is not None else ():
         neighbour = here.get(after.get("id", ""))
-        if neighbour is not None and _home(neighbour) == _home(after):
+        if neighbour is not None and _parent_id(neighbour) == _parent_id(after):
             neighbour.addprevious(resource)
             return
-    above = here.get(_home(old)) if old is not None else None
+    above = here.get(_parent_id(old)) if old is not None else None
     resources = root.find("configuration/resources") if above is None else above
     assert resources is not None
     resources.append(resource)
 
 
-def _home(resource: Element) -> str:
+def _parent_id(resource: Element) -> str:
     above = resource.getparent()
     return above.get("id", "") if above is not None else ""

@@ -30,7 +30,7 @@ class CibCommand:
     options: CallOption = CallOption.NONE
 
 
-def partly_seen(cib: etree._Element) -> bool:
+def is_acl_filtered(cib: etree._Element) -> bool:
     """Return whether ACLs hide part of this CIB, which shows in its missing version."""
     return "epoch" not in cib.attrib
 

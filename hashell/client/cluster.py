@@ -86,13 +86,13 @@ class Cluster(ABC):
         Raises HashellError with Conflict after a concurrent change, or with Refused if the cluster rejects it. Callers
         should normally use `change`, which retries on conflict.
         """
-        from hashell.client.undo.failing import failing
+        from hashell.client.undo.failing import find_prior_failures
 
         then = old if not self.live or self.is_newest(old) else await self.newest()  # the status may have changed
         await self._commit(old, new)
         self._count_commit(old, new)
         if self._is_recording:
-            self.record.note(old, new, self.purpose, self.takes_back, failing(old, new, then))
+            self.record.note(old, new, self.purpose, self.takes_back, find_prior_failures(old, new, then))
         self._report_caveats()
 
     def _report_caveats(self) -> None:
@@ -109,10 +109,10 @@ class Cluster(ABC):
         return []
 
     def _count_commit(self, old: etree._Element, new: etree._Element) -> None:
-        from hashell.model.threeway import same
+        from hashell.model.threeway import are_elements_equal
 
         has_same_schema = old.get("validate-with") == new.get("validate-with")
-        if not has_same_schema or not same(old.find("configuration"), new.find("configuration")):
+        if not has_same_schema or not are_elements_equal(old.find("configuration"), new.find("configuration")):
             self.change_count += 1
 
     @abstractmethod

@@ -28,7 +28,7 @@ _ANSWER_SECONDS, _LOOK_SECONDS = 15.0, 0.5
 
 
 @dataclass(frozen=True)
-class Waiting:
+class UnconfirmedChange:
     """A change that awaits confirmation: its originating node, its id and its rollback deadline in epoch seconds."""
 
     node: str
@@ -43,51 +43,53 @@ class Waiting:
 
 async def announce(settings: NodeSettings, mark: str, until: float) -> None:
     """Announce to all nodes that a change made on this node awaits confirmation."""
-    await _asked(settings, lambda manager: manager.update(_NOTE, f"{mark} {until:.0f}", private=True))
+    await _call_attrd(settings, lambda manager: manager.update(_NOTE, f"{mark} {until:.0f}", private=True))
 
 
-async def answer(settings: NodeSettings, mark: str, *, stays: bool) -> None:
+async def publish_decision(settings: NodeSettings, mark: str, *, stays: bool) -> None:
     """Publish whether a change was kept or rolled back, for users who have confirmed it or still try to."""
     decided = f"{mark} {_STAYS if stays else _BACK}"
-    await _asked(settings, lambda manager: manager.update(_NOTE, decided, private=True))
+    await _call_attrd(settings, lambda manager: manager.update(_NOTE, decided, private=True))
 
 
-async def is_kept(settings: NodeSettings, mark: str) -> bool:
+async def is_change_confirmed(settings: NodeSettings, mark: str) -> bool:
     """Return whether a user has confirmed the change."""
-    return f"{mark} {_KEPT}" in (await _notes(settings)).values()
+    return f"{mark} {_KEPT}" in (await _read_attribute(settings)).values()
 
 
-async def waiting(settings: NodeSettings) -> list[Waiting]:
+async def list_unconfirmed(settings: NodeSettings) -> list[UnconfirmedChange]:
     """Return the cluster's changes that await confirmation."""
-    told = [(node, *note.partition(" ")[::2]) for node, note in (await _notes(settings)).items()]
-    known = [Waiting(node, mark, float(until)) for node, mark, until in told if until.isdecimal()]
+    told = [(node, *note.partition(" ")[::2]) for node, note in (await _read_attribute(settings)).items()]
+    known = [UnconfirmedChange(node, mark, float(until)) for node, mark, until in told if until.isdecimal()]
     return [one for one in known if one.seconds > 0]
 
 
-async def decision(settings: NodeSettings, change: Waiting) -> bool | None:
+async def read_decision(settings: NodeSettings, change: UnconfirmedChange) -> bool | None:
     """Return whether a change was kept, or None while that is undecided."""
-    mark, _, word = (await _notes(settings)).get(change.node, "").partition(" ")
+    mark, _, word = (await _read_attribute(settings)).get(change.node, "").partition(" ")
     return {_STAYS: True, _BACK: False}.get(word) if mark == change.mark else None
 
 
-async def keep(settings: NodeSettings, change: Waiting) -> bool | None:
+async def confirm_change(settings: NodeSettings, change: UnconfirmedChange) -> bool | None:
     """Confirm a change. Return whether that was in time, or None if the rollback process does not respond."""
-    if (decided := await decision(settings, change)) is not None:
+    if (decided := await read_decision(settings, change)) is not None:
         return decided
-    await _asked(settings, lambda manager: manager.update(_NOTE, f"{change.mark} {_KEPT}", change.node, private=True))
+    await _call_attrd(
+        settings, lambda manager: manager.update(_NOTE, f"{change.mark} {_KEPT}", change.node, private=True)
+    )
     until = time.monotonic() + _ANSWER_SECONDS
-    while (decided := await decision(settings, change)) is None and time.monotonic() < until:
+    while (decided := await read_decision(settings, change)) is None and time.monotonic() < until:
         await asyncio.sleep(_LOOK_SECONDS)
     return decided
 
 
-async def _notes(settings: NodeSettings) -> dict[str, str]:
+async def _read_attribute(settings: NodeSettings) -> dict[str, str]:
     """Return the value of the confirmation attribute by node name."""
-    found = await _asked(settings, lambda manager: manager.query(_NOTE)) or {}
+    found = await _call_attrd(settings, lambda manager: manager.query(_NOTE)) or {}
     return {node: note for node, note in found.items() if note}
 
 
-async def _asked(settings: NodeSettings, work: Callable[[AttrdClient], Awaitable[T]]) -> T | None:
+async def _call_attrd(settings: NodeSettings, work: Callable[[AttrdClient], Awaitable[T]]) -> T | None:
     """Run a request against the attribute manager and return its result, or None on failure."""
     manager = AttrdClient(settings, "hashell", timeout=_SECONDS)
     try:

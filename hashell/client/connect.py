@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.client.cluster import Cluster
-from hashell.client.source import FileSource, Source, is_drawing
+from hashell.client.source import FileSource, Source, is_crm_file
 
 
 async def open_cluster(source: Source) -> Cluster:
@@ -17,7 +17,7 @@ async def open_cluster(source: Source) -> Cluster:
 
 async def open_file(source: FileSource) -> Cluster:
     """Open a CIB file or a .crm file, without ever suspending. Raises HashellError."""
-    if is_drawing(source.path):
+    if is_crm_file(source.path):
         from hashell.client.crmfile import CrmFile
 
         return await CrmFile.open(source)

@@ -72,7 +72,7 @@ class Connection:
 
     def result_of(self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine that reads or changes the CIB, without starting an event loop for a CIB file."""
-        return self.run(work) if self.cluster().live else _at_once(work)
+        return self.run(work) if self.cluster().live else _run_without_loop(work)
 
     def cluster(self) -> Cluster:
         """Return the underlying `Cluster`, opened on first use and kept until `end`."""
@@ -83,7 +83,7 @@ class Connection:
             if isinstance(place, FileSource):
                 from hashell.client.connect import open_file
 
-                self.opened = _at_once(open_file(place))
+                self.opened = _run_without_loop(open_file(place))
             else:
                 from hashell.client.connect import open_cluster
 
@@ -149,13 +149,13 @@ class Connection:
         try:
             return self.cib().root
         except HashellError as error:
-            return self.read_instead(self.place(), error)
+            return self.read_saved_cib(self.place(), error)
 
-    def read_instead(self, place: Source, error: HashellError) -> etree._Element:
+    def read_saved_cib(self, place: Source, error: HashellError) -> etree._Element:
         """Return the last saved CIB of an unreachable cluster, with a warning. Raises `error` if there is none."""
-        from hashell.client.stopped import last_written
+        from hashell.client.stopped import find_saved_cib
 
-        found = last_written(place, error)
+        found = find_saved_cib(place, error)
         if found is None:
             raise error
         self._tell(Warned(message=found.words, hint=error.diagnostics[0].remedy()))
@@ -179,7 +179,7 @@ class Connection:
             self._loop.close()
 
 
-def _at_once(work: Coroutine[Any, Any, T]) -> T:
+def _run_without_loop(work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine that never suspends, without the cost of an event loop."""
     try:
         work.send(None)

@@ -26,12 +26,12 @@ def host_of(cib: etree._Element, node: str) -> str:
     """Return the node that hosts the connection to `node`, or ""."""
     for state in cib.iterfind("status/node_state"):
         for entry in state.iterfind("lrm/lrm_resources/lrm_resource"):
-            if entry.get("id") == node and entry.get("type") == "remote" and _connected(entry):
+            if entry.get("id") == node and entry.get("type") == "remote" and _is_connected(entry):
                 return state.get("uname") or ""
     return ""
 
 
-def _connected(entry: etree._Element) -> bool:
+def _is_connected(entry: etree._Element) -> bool:
     """Return whether the last completed operation in a history entry left the connection open."""
     done = [op for op in entry.iterfind("lrm_rsc_op") if integer_of(op, "rc-code") != 193]  # 193 means pending
     last = max(done, key=lambda op: integer_of(op, "call-id"), default=None)

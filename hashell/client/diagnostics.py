@@ -11,15 +11,15 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.inputlimits import OVER_LIMIT
 
 # Exit codes that indicate a down or hung node, so that another node is worth trying.
-AWAY = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)
+UNREACHABLE_CODES = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)
 # The hint for a host that belongs to no cluster.
-FIRST_STEP = (
+NO_CLUSTER_HINT = (
     "create one with: hashell cluster init, join one with: hashell cluster join -c HOST, or try one here with: "
     "hashell cluster start --embedded 3"
 )
 
 
-class Worded(Diagnostic):
+class FreeTextDiagnostic(Diagnostic):
     """Base class of diagnostics whose `message` and `hint` are supplied by the caller."""
 
     message: str = ""
@@ -51,7 +51,7 @@ class NotConnected(Diagnostic):
         if self.embedded:
             return "the embedded cluster is stopped; start it with: hashell cluster start --embedded"
         if not self.member:
-            return FIRST_STEP
+            return NO_CLUSTER_HINT
         if self.pacemaker:
             return "start Pacemaker with: systemctl start pacemaker, or hashell's own stack with: hashell cluster start"
         return "start one with: hashell cluster start, or: hashell cluster start --embedded 3"
@@ -143,7 +143,7 @@ class UnwritableCib(Diagnostic):
     helps = "check the directory's permissions and free space; the file is unchanged"
 
 
-class ChangeImpossible(Worded):
+class ChangeImpossible(FreeTextDiagnostic):
     """The change cannot be applied to the current configuration."""
 
     code = "H509"
@@ -174,7 +174,7 @@ class UnreadableFile(Diagnostic):
         return "check the name and the permissions"
 
 
-class CommandFailed(Worded):
+class CommandFailed(FreeTextDiagnostic):
     """A command failed."""
 
     code: ClassVar[str] = "H106"
@@ -204,6 +204,6 @@ class HostChanged(Note):
     """Signals that a host was modified, for `changed` in a command's result. It is not printed."""
 
 
-class Warned(Worded):
+class Warned(FreeTextDiagnostic):
     code: ClassVar[str] = "H109"
     severity: ClassVar[Severity] = Severity.WARNING

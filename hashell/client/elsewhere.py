@@ -18,7 +18,7 @@ from hashell.stack.wire.stonithd.client import FencerClient
 _PAUSE, _PATIENCE, _UNHEARD = 0.5, 5.0, 10.0
 
 
-def neighbours(settings: NodeSettings) -> list[LiveSource]:
+def running_peers(settings: NodeSettings) -> list[LiveSource]:
     """Return the other running nodes of an embedded cluster. A real cluster has none that can be reached locally."""
     return [LiveSource(node) for node in _others(settings) if is_running(node)]
 
@@ -28,7 +28,7 @@ def _others(settings: NodeSettings) -> list[NodeSettings]:
     return [node for node in nodes if node.name != settings.name]
 
 
-async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: float) -> FencingEvent:
+async def wait_for_fencing_result(settings: NodeSettings, node: str, client: str, since: float) -> FencingEvent:
     """Ask the other nodes for the result of the fencing of `node` that `client` requested after `since` (epoch
     seconds).
 
@@ -37,7 +37,7 @@ async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: 
     ours = f"{client}.{os.getpid()}"
     given_up = time.monotonic() + _UNHEARD
     while _others(settings) and time.monotonic() < given_up:
-        for other in neighbours(settings):
+        for other in running_peers(settings):
             for event in await _events(other.settings, node):
                 if event.client == ours and event.state == "pending":
                     given_up = time.monotonic() + _UNHEARD

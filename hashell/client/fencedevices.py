@@ -18,7 +18,7 @@ from hashell.model.query.fencing import (
     find_watchdog_targets,
     has_watchdog_fencing,
 )
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.values import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
 from hashell.stack.stonithd.topology import Topology, read_level
@@ -55,9 +55,9 @@ class NodeFencing:
 
     @property
     def is_safe(self) -> bool:
-        return bool(self.inside) or self.has_a_way()
+        return bool(self.inside) or self.can_be_fenced()
 
-    def has_a_way(self, without: Collection[FenceDevice] = ()) -> bool:
+    def can_be_fenced(self, without: Collection[FenceDevice] = ()) -> bool:
         """Return whether the node can be fenced without the given devices. A level needs all of its devices."""
         if self.watchdog:
             return True
@@ -67,7 +67,7 @@ class NodeFencing:
 
 
 @dataclass(frozen=True)
-class Monitored:
+class DeviceResult:
     """The latest start or monitor result of a fence device."""
 
     good: bool
@@ -81,7 +81,7 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
     topology = _topology(cib)
     has_watchdog, targets = has_watchdog_fencing(cib.query), find_watchdog_targets(cib.query)
-    covers_remotes = OUR_MARK not in cib.query.option("dc-version")  # hashell never assumes that they reset
+    covers_remotes = HASHELL_MARKER not in cib.query.option("dc-version")  # hashell never assumes that they reset
     found = []
     for name in cib.node_names():
         remote = cib.remote_node(name)
@@ -90,12 +90,12 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
         else:
             watchdog = has_watchdog and (targets is None or name.lower() in targets)
             watchdog &= remote is None or covers_remotes
-            own = _of_node(name, devices, topology.levels_for(name), watchdog=watchdog)
+            own = _devices_for_node(name, devices, topology.levels_for(name), watchdog=watchdog)
             found.append(NodeFencing(name, own, watchdog=watchdog))
     return found
 
 
-def _of_node(
+def _devices_for_node(
     node: str, devices: Mapping[str, Device], levels: Mapping[int, list[str]], *, watchdog: bool
 ) -> tuple[FenceDevice, ...]:
     def describe(name: str, level: int = 0) -> FenceDevice:
@@ -103,7 +103,7 @@ def _of_node(
         if device is None:
             implicit = watchdog and name == WATCHDOG_DEVICE
             return FenceDevice(name, WATCHDOG_AGENT if implicit else "", level, missing=not implicit)
-        named = _names(device, node)
+        named = _lists_node(device, node)
         covers = watchdog if device.agent == WATCHDOG_AGENT else named or _is_dynamic(device)
         return FenceDevice(name, device.agent, level, named, missing=not covers)
 
@@ -112,11 +112,11 @@ def _of_node(
     return tuple(device for device in map(describe, devices) if not device.missing)
 
 
-def _names(device: Device, node: str) -> bool:
+def _lists_node(device: Device, node: str) -> bool:
     return device.host_check() == HostCheck.STATIC and device.names(node)
 
 
-def waiting_for_a_device(root: Element) -> dict[str, str]:
+def find_unfenceable_nodes(root: Element) -> dict[str, str]:
     """Map each unfenceable node to a stopped device that would cover it, or to "" if there is none.
 
     The result is empty if no devices are configured at all, which is reported separately.
@@ -146,17 +146,21 @@ def _is_dynamic(device: Device) -> bool:
 _OF_ONE_NODE = ("port", "plug")
 
 
-def device_like_others(root: Element, node: str) -> str:
+def suggest_device_command(root: Element, node: str) -> str:
     """Suggest a command that creates a fence device for a node, modelled on another node's, with placeholders."""
     models = [device for device in _devices(Cib(root), switched_off=True) if device.host_check() == HostCheck.STATIC]
     model = next((device for device in models if len(set(device.aliases) or set(device.targets)) == 1), None)
     if model is None:
         return f"configure edit {models[0].id}" if models else "help Fencing"
-    own = [f"{name}={_like(name, value)}" for name, value in model.params.items() if not name.startswith("pcmk_")]
+    own = [
+        f"{name}={_value_or_placeholder(name, value)}"
+        for name, value in model.params.items()
+        if not name.startswith("pcmk_")
+    ]
     return f"configure primitive power-{node} stonith:{model.agent} params {' '.join([f'pcmk_host_list={node}', *own])}"
 
 
-def _like(name: str, value: str) -> str:
+def _value_or_placeholder(name: str, value: str) -> str:
     """Return a boolean value as is, and a placeholder for any other, which may be secret or node-specific."""
     return value if boolean(value) is not None and name not in _OF_ONE_NODE else name.upper()
 
@@ -191,13 +195,13 @@ def _topology(cib: Cib) -> Topology:
     return topology
 
 
-def monitored(root: Element, device: str) -> Monitored | None:
+def latest_device_result(root: Element, device: str) -> DeviceResult | None:
     """Return a device's latest start or monitor result, or None if it has none.
 
     A node where it is running well wins over newer failures elsewhere, because a repeated success is not recorded
     again.
     """
-    found: list[tuple[bool, Monitored]] = []
+    found: list[tuple[bool, DeviceResult]] = []
     for state in root.iterfind("status/node_state"):
         for record in state.iterfind("lrm/lrm_resources/lrm_resource"):
             if (record.get("id") or "").partition(":")[0] != device:
@@ -206,7 +210,9 @@ def monitored(root: Element, device: str) -> Monitored | None:
             ops = sorted(ended, key=lambda op: (integer_of(op, "call-id"), _has_failed(op)))
             if looks := [op for op in ops if op.get("operation") in ("monitor", "start") and op.get("rc-code") != "7"]:
                 last = looks[-1]
-                known = Monitored(not _has_failed(last), integer_of(last, "last-rc-change"), state.get("uname") or "")
+                known = DeviceResult(
+                    not _has_failed(last), integer_of(last, "last-rc-change"), state.get("uname") or ""
+                )
                 found.append((known.good and last is ops[-1], known))
     return max(found, key=lambda one: (one[0], one[1].since))[1] if found else None
 
@@ -215,15 +221,15 @@ def _has_failed(op: Element) -> bool:
     return op.get("rc-code") != "0"
 
 
-def hanging_on_failed(root: Element) -> dict[str, str]:
+def find_nodes_with_failed_fencing(root: Element) -> dict[str, str]:
     """Map each node whose fencing depends on failed devices to one of those devices."""
-    results = {device.id: monitored(root, device.id) for device in find_fence_devices(CibQuery(root))}
+    results = {device.id: latest_device_result(root, device.id) for device in find_fence_devices(CibQuery(root))}
     failed = {name for name, known in results.items() if known is not None and not known.good}
     if not failed:
         return {}
     found = {}
     for node in fencing_of_nodes(root):
         useless = [device for device in node.devices if device.id in failed]
-        if node.has_a_way() and not node.has_a_way(useless):
+        if node.can_be_fenced() and not node.can_be_fenced(useless):
             found[node.node] = useless[0].id
     return found

@@ -10,7 +10,7 @@ from hashell.client.source import LiveSource, Source, embedded_nodes, is_running
 from hashell.settings import embedded_dir
 
 
-async def ask_in_cluster(source: Source, device: str, node: str, environ: Mapping[str, str]) -> FenceTest:
+async def probe_device_in_cluster(source: Source, device: str, node: str, environ: Mapping[str, str]) -> FenceTest:
     """Test a device through the fencer of `source` or, if it is not registered there, through other embedded nodes."""
     test = await _ask(source, device, node)
     if test.known or not isinstance(source, LiveSource):

@@ -14,24 +14,24 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.client.diagnostics import Warned
-from hashell.client.fencedevices import fencing_of_nodes, hanging_on_failed, waiting_for_a_device
+from hashell.client.fencedevices import fencing_of_nodes, find_nodes_with_failed_fencing, find_unfenceable_nodes
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
-from hashell.model.coverage.nodes import doubtful_nodes, is_member
+from hashell.model.coverage.nodes import find_possibly_unclean, is_member
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, has_watchdog_fencing, is_fencing_enabled
-from hashell.model.threeway import same
+from hashell.model.threeway import are_elements_equal
 from hashell.model.values import is_true
 from hashell.stack.stonithd.placement import users_of_devices
 
 Element = etree._Element
 Users = Mapping[str, Collection[str]]
-HARM = "resources running there could not be recovered"
+FENCING_GAP_EFFECT = "resources running there could not be recovered"
 _RULES = "configuration/constraints/rsc_location"
 
 
-class Lack(NamedTuple):
+class FencingGap(NamedTuple):
     """Why a node cannot be fenced: it has no device, or the device is stopped or `barred` from other nodes."""
 
     device: str = ""
@@ -53,16 +53,16 @@ class Lack(NamedTuple):
         )
 
 
-def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
+def find_fencing_gaps(root: Element, users: Users | None = None) -> dict[str, FencingGap]:
     """Map each unfenceable node to the reason. The result is empty if no devices are configured at all.
 
     users: the result of `device_users` for a time other than now.
     """
-    waiting = {node: Lack(device) for node, device in waiting_for_a_device(root).items()}
+    waiting = {node: FencingGap(device) for node, device in find_unfenceable_nodes(root).items()}
     if bare := {node for node, lack in waiting.items() if not lack.device}:
-        waiting |= {node: Lack(cause=cause) for node, cause in _find_causes(root, bare)}
-    barred = _out_of_reach(root, device_users(root, time.time()) if users is None else users)
-    return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
+        waiting |= {node: FencingGap(cause=cause) for node, cause in _find_causes(root, bare)}
+    barred = _find_barred_devices(root, device_users(root, time.time()) if users is None else users)
+    return waiting | {node: FencingGap(device, barred=True) for node, device in barred.items()}
 
 
 def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, str]]:
@@ -81,25 +81,25 @@ def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, s
             yield each.node, f"{watchdogs[-1]} has no effect without stonith-watchdog-timeout"
 
 
-def lacks_at(root: Element, wall: float) -> dict[str, Lack]:
+def find_fencing_gaps_at(root: Element, wall: float) -> dict[str, FencingGap]:
     """Map each node that is unfenceable at `wall` (epoch seconds) to the reason. Rules may depend on the date."""
-    return lacks(root, device_users(root, wall))
+    return find_fencing_gaps(root, device_users(root, wall))
 
 
-def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
+def group_by_gap(lacking: Mapping[str, FencingGap]) -> dict[FencingGap, list[str]]:
     """Group unfenceable nodes by reason."""
-    nodes: dict[Lack, list[str]] = {}
+    nodes: dict[FencingGap, list[str]] = {}
     for node, lack in lacking.items():
         nodes.setdefault(lack, []).append(node)
     return nodes
 
 
-def bared(before: Element, after: Element) -> Iterator[Warned]:
+def fencing_gap_warnings(before: Element, after: Element) -> Iterator[Warned]:
     """Yield a warning for each reason why nodes become unfenceable between two CIBs."""
-    lacking = lacks(after) if is_fencing_enabled(CibQuery(after)) else {}
+    lacking = find_fencing_gaps(after) if is_fencing_enabled(CibQuery(after)) else {}
     since = " now that fencing is on"
     if lacking and is_fencing_enabled(CibQuery(before)):
-        known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
+        known, fenced = find_fencing_gaps(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
         # Adding the first device, which covers only some nodes, makes nothing worse for the others.
         new = {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
         started = {node: lack for node, lack in lacking.items() if lack.barred and not known.get(node, lack).barred}
@@ -109,27 +109,29 @@ def bared(before: Element, after: Element) -> Iterator[Warned]:
         lacking, since = new, " any more"
     yield from _warnings(lacking, since)
     if is_fencing_enabled(CibQuery(after)):
-        yield from _left_to_failed(before, after)
+        yield from _failed_device_warnings(before, after)
 
 
-def _left_to_failed(before: Element, after: Element) -> Iterator[Warned]:
-    doubted = hanging_on_failed(after)
-    known = {*hanging_on_failed(before), *waiting_for_a_device(before)} if doubted else ()
+def _failed_device_warnings(before: Element, after: Element) -> Iterator[Warned]:
+    doubted = find_nodes_with_failed_fencing(after)
+    known = {*find_nodes_with_failed_fencing(before), *find_unfenceable_nodes(before)} if doubted else ()
     for device in dict.fromkeys(doubted.values()):
         if names := [node for node, failed in doubted.items() if failed == device and node not in known]:
             message = f"fencing of {' '.join(names)} now depends on {device}, which has failed"
             yield Warned(message=message, hint=f"`why {device}` shows the failure")
 
 
-def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:
-    for lack, names in by_reason(lacking).items():
-        yield Warned(message=f"no node can fence {' '.join(names)}{since}, as {lack}: {HARM}", hint=lack.hint())
+def _warnings(lacking: Mapping[str, FencingGap], since: str) -> Iterator[Warned]:
+    for lack, names in group_by_gap(lacking).items():
+        yield Warned(
+            message=f"no node can fence {' '.join(names)}{since}, as {lack}: {FENCING_GAP_EFFECT}", hint=lack.hint()
+        )
 
 
-def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:
+def fencing_gap_warnings_for_edit(before: Cib, after: Cib) -> Iterator[Warned]:
     """Yield warnings about nodes that a configuration edit makes unfenceable, skipping edits unrelated to fencing."""
-    if is_fencing_enabled(after.query) and not same(_about(before), _about(after)):
-        yield from bared(before.root, after.root)
+    if is_fencing_enabled(after.query) and not are_elements_equal(_fencing_subset(before), _fencing_subset(after)):
+        yield from fencing_gap_warnings(before.root, after.root)
 
 
 def device_users(root: Element, wall: float) -> Users:
@@ -137,7 +139,7 @@ def device_users(root: Element, wall: float) -> Users:
     anywhere = all(map(is_true, CibQuery(root).options().possible("symmetric-cluster")))
     if anywhere and root.find(_RULES) is None:
         return {}
-    part = _about(Cib(root))
+    part = _fencing_subset(Cib(root))
     if part.find("configuration/resources/*") is None or (anywhere and part.find(_RULES) is None):
         return {}
     informed = _with_transient(part, root)
@@ -167,7 +169,7 @@ def _with_transient(part: Element, root: Element) -> Element | None:
     return copy.root
 
 
-def _about(cib: Cib) -> Element:
+def _fencing_subset(cib: Cib) -> Element:
     """Return a copy of the CIB reduced to the parts that affect the placement of fence devices.
 
     This keeps the check cheap, because it runs on every change of the cluster's status.
@@ -194,7 +196,7 @@ def _ids(element: Element) -> set[str]:
     return {part.get("id", "") for part in element.iter(etree.Element)} - {""}
 
 
-def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
+def _find_barred_devices(root: Element, users: Users) -> dict[str, str]:
     """Map each node whose devices no other online node may use to one of those devices.
 
     Nodes that have shut down cleanly, and nodes without any online peer, are omitted.
@@ -207,7 +209,7 @@ def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
         others = here - {each.node}
         barred = [device for device in each.devices if others.isdisjoint(users.get(device.id, others))]
         barred = [device for device in barred if not device.missing]
-        if barred and others and each.is_safe and each.node not in off and not each.has_a_way(barred):
+        if barred and others and each.is_safe and each.node not in off and not each.can_be_fenced(barred):
             found[each.node] = barred[0].id
     return found
 
@@ -217,6 +219,6 @@ def _presence(root: Element) -> tuple[set[str], set[str]]:
     nodes = [node for node in root.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
     states = {state.get("id"): state for state in root.iterfind("status/node_state")}
     here = (node for node in nodes if not states or (node.get("id") in states and is_member(states[node.get("id")])))
-    doubtful = doubtful_nodes(root, strict=False)
+    doubtful = find_possibly_unclean(root, strict=False)
     off = (state for id, state in states.items() if id not in doubtful and not is_member(state))
     return {node.get("uname", "") for node in here}, {state.get("uname", "") for state in off}

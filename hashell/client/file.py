@@ -73,15 +73,15 @@ class CibFile(Cluster):
         if expected != found:
             raise HashellError(Conflict(expected=str(expected), found=str(found)))
         if compact(old) != compact(new):
-            self._write(_bumped(current, new))
+            self._write(_bump_version(current, new))
 
     async def _replace(self, new: etree._Element) -> None:
-        self._write(_bumped(self.read(), new))
+        self._write(_bump_version(self.read(), new))
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         root = self.read()
         put_ticket(root, ticket, values)
-        self._write(_bumped(self.read(), root))
+        self._write(_bump_version(self.read(), root))
         self.change_count += 1
 
     def _write(self, root: etree._Element) -> None:
@@ -93,14 +93,14 @@ class CibFile(Cluster):
             raise HashellError(UnwritableCib(path=str(self.path), reason=error.strerror or str(error))) from None
 
 
-def _bumped(old: etree._Element, new: etree._Element) -> etree._Element:
+def _bump_version(old: etree._Element, new: etree._Element) -> etree._Element:
     """Return a copy of `new` with its version incremented as in a live CIB (docs/reference/daemons.md 2.4)."""
-    from hashell.model.threeway import same
+    from hashell.model.threeway import are_elements_equal
 
     result = copy.deepcopy(new)
     before = CibVersion.of(old)
     result.set("admin_epoch", str(max(before.admin_epoch, CibVersion.of(result).admin_epoch)))
-    if not same(old.find("configuration"), new.find("configuration")):
+    if not are_elements_equal(old.find("configuration"), new.find("configuration")):
         result.set("epoch", str(before.epoch + 1))
         result.set("num_updates", "0")
         result.set("cib-last-written", time.ctime())

@@ -22,13 +22,13 @@ from hashell.client import confirming
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import ChangedSince, failed
 from hashell.client.source import LiveSource
-from hashell.client.undo.change import Change, change_between, put_back
+from hashell.client.undo.change import Change, change_between, revert_changes
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 Element = etree._Element
 _ARMED, _KEEP = b"armed\n", b"keep\n"
@@ -38,7 +38,7 @@ _STAYS, _LATE = b"stays\n", b"late\n"
 _BEGIN_SECONDS, _TRY_SECONDS = 20.0, 300.0
 # Timeout for the verdict after a confirmation. The guard may be busy querying the attribute manager.
 _ANSWER_SECONDS = 15.0
-_AGAIN_SECONDS = 2.0
+_RETRY_SECONDS = 2.0
 # Polling interval for a confirmation from another node, in seconds.
 _ASK_SECONDS = 2.0
 # The guard's exit code if the change is kept.
@@ -61,7 +61,7 @@ class Guard:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            env=with_our_code(os.environ),
+            env=with_hashell_pythonpath(os.environ),
             cwd="/",
             start_new_session=True,
         )
@@ -125,11 +125,11 @@ def main() -> int:
     stays = _is_confirmed(place.settings, change.ident, deadline)
     with contextlib.suppress(OSError):  # the parent process may be gone
         os.write(sys.stdout.fileno(), _STAYS if stays else _LATE)
-    asyncio.run(confirming.answer(place.settings, change.ident, stays=stays))
+    asyncio.run(confirming.publish_decision(place.settings, change.ident, stays=stays))
     if stays:
         return _KEPT
-    asyncio.run(_take_back(place, change))
-    asyncio.run(confirming.answer(place.settings, change.ident, stays=False))  # overwrite a late confirmation
+    asyncio.run(_roll_back(place, change))
+    asyncio.run(confirming.publish_decision(place.settings, change.ident, stays=False))  # overwrite a late confirmation
     return 0
 
 
@@ -143,15 +143,15 @@ def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
             return True
         if ready:
             told = []
-        if asyncio.run(confirming.is_kept(settings, mark)):
+        if asyncio.run(confirming.is_change_confirmed(settings, mark)):
             return True
         if left <= 0:
             return False
 
 
-async def _take_back(place: LiveSource, change: Change) -> None:
+async def _roll_back(place: LiveSource, change: Change) -> None:
     def edit(cib: Cib) -> None:
-        cib.root = put_back([change], cib.root)
+        cib.root = revert_changes([change], cib.root)
 
     async with asyncio.timeout(_TRY_SECONDS):
         while True:
@@ -167,7 +167,7 @@ async def _take_back(place: LiveSource, change: Change) -> None:
             except HashellError as error:
                 if isinstance(error.diagnostics[0], ChangedSince):
                     raise
-            await asyncio.sleep(_AGAIN_SECONDS)  # the change itself may keep the cluster from answering for a while
+            await asyncio.sleep(_RETRY_SECONDS)  # the change itself may keep the cluster from answering for a while
 
 
 if __name__ == "__main__":

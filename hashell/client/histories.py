@@ -42,7 +42,7 @@ class HistoryPlace:
         return f"clearing the history of {self.agent.id} on {self.node}"
 
 
-def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
+def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
     """Yield the history entries of a resource, or of its members, on a node. "" matches any resource or node."""
     wanted = _members(cib, resource) if resource else None
     remotes = (node for part in cib.iterfind("configuration") for node in remote_nodes(part))
@@ -64,7 +64,7 @@ def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[History
                 yield HistoryPlace(agent, name, online, router if online else "", left)
 
 
-def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
+def select_deletable(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
     """Return the entries that are safe to delete, omitting those that prevent a resource from starting twice.
 
     Raises HashellError if the user named a `node` that has such an entry.
@@ -81,7 +81,7 @@ def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
 
 def check_nothing_left(cib: etree._Element, node: str) -> None:
     """Raise HashellError if a node that is about to be deleted may still be running resources."""
-    to_forget(places_of(cib, "", node), node)
+    select_deletable(find_histories(cib, "", node), node)
 
 
 def _members(cib: etree._Element, resource: str) -> dict[str, None]:
@@ -92,7 +92,7 @@ def _members(cib: etree._Element, resource: str) -> dict[str, None]:
     return {resource: None}
 
 
-def cleaned_up(notification: etree._Element, cib: etree._Element) -> Iterator[tuple[str, str]]:
+def find_cleaned_failures(notification: etree._Element, cib: etree._Element) -> Iterator[tuple[str, str]]:
     """Yield (node, resource) for each failure that a CIB diff deletes, unless it deletes the node's whole history."""
     for change in notification.iterfind(".//change[@operation='delete']"):
         if found := _FAILURE.search(change.get("path") or ""):

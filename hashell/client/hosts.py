@@ -12,13 +12,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
-from hashell.client.diagnostics import FIRST_STEP, failed
+from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
 from hashell.client.source import embedded_nodes, is_running
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.corosyncconf.lines import decode_conf
-from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
+from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
 from hashell.stack.localfiles import read_text
 
 T = TypeVar("T")
@@ -67,7 +67,9 @@ class Host:
         except subprocess.TimeoutExpired:
             hint = "check with `uptime` whether the host is overloaded" if self.local else "run it on the node itself"
             raise failed(
-                f"{self.name}: timed out after {self.seconds:.0f} s: {_in_short(command)}", hint, reason="timed-out"
+                f"{self.name}: timed out after {self.seconds:.0f} s: {_shorten_command(command)}",
+                hint,
+                reason="timed-out",
             ) from None
         if result.returncode == 255 and not self.local:
             raise failed(
@@ -143,7 +145,7 @@ class Host:
             raise failed(f"{self.name}: {path}: {reason}", reason="cannot-write")
 
 
-def _in_short(command: str) -> str:
+def _shorten_command(command: str) -> str:
     """Shorten a shell command to one line for an error message."""
     return textwrap.shorten(command, 70, placeholder=" …")
 
@@ -153,30 +155,30 @@ def last_line(output: bytes, otherwise: str = "no reason given") -> str:
     return (output.decode(errors="replace").strip().splitlines() or [otherwise])[-1].removeprefix("error: ")
 
 
-def at_once(hosts: Iterable[Host], work: Callable[[Host], T]) -> list[T]:
+def map_hosts(hosts: Iterable[Host], work: Callable[[Host], T]) -> list[T]:
     """Call `work` for all hosts in parallel and return the results. After all finish, raises the first host's error."""
     with ThreadPoolExecutor(max_workers=16) as pool:
         return [begun.result() for begun in [pool.submit(work, host) for host in hosts]]
 
 
-def this_machine() -> str:
+def local_hostname() -> str:
     return socket.gethostname().split(".")[0]
 
 
 def this_host(settings: NodeSettings | None = None) -> Host:
-    return Host(this_machine(), settings or NodeSettings(), local=True)
+    return Host(local_hostname(), settings or NodeSettings(), local=True)
 
 
-def other_host(word: str, settings: NodeSettings | None = None) -> Host:
+def parse_ssh_host(word: str, settings: NodeSettings | None = None) -> Host:
     """Return the host for an SSH destination, HOST or USER@HOST."""
     user, _, name = word.rpartition("@")
     return Host(name, settings or NodeSettings(), user=user)
 
 
-def own_cluster(settings: NodeSettings) -> CorosyncText | None:
+def read_local_conf(settings: NodeSettings) -> CorosyncText | None:
     """Return the parsed local corosync.conf, or None if it defines no cluster. Raises HashellError if unreadable."""
     try:
-        return cluster_in(read_text(settings.corosync_conf))
+        return parse_configured_cluster(read_text(settings.corosync_conf))
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -188,7 +190,7 @@ def own_cluster(settings: NodeSettings) -> CorosyncText | None:
 def in_cluster(settings: NodeSettings) -> bool:
     """Return whether a node belongs to a cluster, even a stopped one. An unreadable corosync.conf counts as yes."""
     try:
-        return settings.embedded or own_cluster(settings) is not None
+        return settings.embedded or read_local_conf(settings) is not None
     except HashellError:
         return True
 
@@ -204,14 +206,14 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
     except OSError as error:
         raise failed(
             f"this host is not in a cluster: {settings.corosync_conf}: {error.strerror}",
-            FIRST_STEP,
+            NO_CLUSTER_HINT,
             reason="not-in-cluster",
         ) from None
-    here = (this_machine(), socket.gethostname())
+    here = (local_hostname(), socket.gethostname())
     return [Host(name, settings, local=name in here) for name in names]
 
 
-def own_of(hosts: Sequence[Host]) -> Host:
+def local_or_first(hosts: Sequence[Host]) -> Host:
     """Return the local host among `hosts`, or else the first."""
     return next((host for host in hosts if host.local), hosts[0])
 

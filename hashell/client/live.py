@@ -16,25 +16,25 @@ from typing import TypeVar
 
 from lxml import etree
 
-from hashell.client.cibcommands import CibCommand, cib_commands, partly_seen
+from hashell.client.cibcommands import CibCommand, cib_commands, is_acl_filtered
 from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
 from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
 from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed
-from hashell.client.elsewhere import end_of_fencing
+from hashell.client.elsewhere import wait_for_fencing_result
 from hashell.client.fencetest import FenceTest, ask_device
 from hashell.client.fencing import FencingEvent
-from hashell.client.histories import HistoryPlace, cleaned_up, places_of, to_forget
+from hashell.client.histories import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
 from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
-from hashell.client.underway import under_way
+from hashell.client.underway import describe_pending_operations
 from hashell.model import patchset
 from hashell.model.coverage.nodes import is_member
 from hashell.model.diagnostics import HashellError
-from hashell.model.document import CallOption, Rc, rc_text, shallow, taken_out
-from hashell.model.featureset import TRANSACTIONS, held_feature_set, knows, older_members
+from hashell.model.document import CallOption, Rc, move_to_new_document, rc_text, shallow_copy
+from hashell.model.featureset import TRANSACTIONS, is_feature_set_at_least, older_members, pinned_feature_set
 from hashell.model.operation.history import is_failure
 from hashell.model.version import FEATURE_SET, CibVersion
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.guard import obstacle
 from hashell.stack.wire.attrd.client import AttrdClient
@@ -42,7 +42,7 @@ from hashell.stack.wire.cib import storagereport
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.crmd.client import CrmdClient, CrmdError
-from hashell.stack.wire.ipc.client import IpcError, StrangerError
+from hashell.stack.wire.ipc.client import IpcError, UntrustedServerError
 from hashell.stack.wire.pacemaker.client import Denied
 from hashell.stack.wire.pacemaker.users import user_name
 from hashell.stack.wire.stonithd.client import FencerClient
@@ -57,7 +57,7 @@ _PRESENT = ("online", "standby", "maintenance", "pending")
 # How long the membership may take to detect a powered-off node, and the polling interval, in seconds.
 _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
 # Seconds of waiting after which progress messages name the pending operations.
-_TELL_SECONDS = 5.0
+_PROGRESS_SECONDS = 5.0
 #: How long a node may take to report on its disk, in seconds.
 _REPORT_SECONDS = 2.0
 _CLIENT = "hashell"  # the client name in the fencing history
@@ -109,7 +109,7 @@ class LiveCluster(Cluster):
     async def _query(self) -> etree._Element:
         try:
             async with self._errors("the CIB manager", 120):
-                return taken_out(await self._cib.query())
+                return move_to_new_document(await self._cib.query())
         except CibError as error:
             raise self._refusal(error) from None
 
@@ -117,10 +117,10 @@ class LiveCluster(Cluster):
         """Return the user-facing error for a failed CIB read."""
         if error.rc == Rc.SCHEMA_VALIDATION:
             return HashellError(CibInvalid(where=str(self.source)))
-        return _refused("reading the configuration", error.rc)
+        return _error_for_result("reading the configuration", error.rc)
 
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
-        if partly_seen(old):
+        if is_acl_filtered(old):
             await self._commit_by_object(old, new)
             return
         expected = CibVersion.of(old)
@@ -131,7 +131,7 @@ class LiveCluster(Cluster):
             found = CibVersion.of(current)
             if found[:2] != expected[:2]:
                 raise HashellError(Conflict(expected=str(expected), found=str(found)))
-            patch = _patch(current, new)
+            patch = _build_patch(current, new)
             if patch is None:
                 return
             try:
@@ -144,7 +144,7 @@ class LiveCluster(Cluster):
                 if error.rc == Rc.EACCES:
                     await self._commit_by_object(old, new)
                     return
-                raise self._unguarded(error) or _refused("the change", error.rc) from None
+                raise self._watchdog_error(error) or _error_for_result("the change", error.rc) from None
             await self._note_missing_quorum()
             return
         raise HashellError(Conflict(expected=str(expected), found="still changing"))
@@ -154,8 +154,8 @@ class LiveCluster(Cluster):
         before, after = old.find("configuration"), new.find("configuration")
         commands = cib_commands(before, after) if before is not None and after is not None else []
         if not commands:
-            raise _refused("the change", Rc.EACCES)
-        together = knows(old.get("crm_feature_set") or "0", TRANSACTIONS)
+            raise _error_for_result("the change", Rc.EACCES)
+        together = is_feature_set_at_least(old.get("crm_feature_set") or "0", TRANSACTIONS)
         try:
             async with self._errors("the CIB manager", 120):
                 if len(commands) > 1:
@@ -178,7 +178,7 @@ class LiveCluster(Cluster):
                 for one in commands:
                     await self._send(one)
         except CibError as error:
-            raise _refused("the change", error.rc) from None
+            raise _error_for_result("the change", error.rc) from None
 
     async def _send(self, one: CibCommand, options: CallOption = CallOption.NONE) -> None:
         await self._cib.call(one.op, section=one.section, data=one.data, options=one.options | options)
@@ -191,17 +191,17 @@ class LiveCluster(Cluster):
             async with self._errors("the CIB manager", 120):
                 await self._cib.replace("configuration", configuration)
         except CibError as error:
-            raise self._unguarded(error) or _refused("the new configuration", error.rc) from None
+            raise self._watchdog_error(error) or _error_for_result("the new configuration", error.rc) from None
         await self._note_missing_quorum()
 
-    def _unguarded(self, error: CibError) -> HashellError | None:
+    def _watchdog_error(self, error: CibError) -> HashellError | None:
         """Return the error for a change that was rejected because watchdog fencing is unavailable, or else None."""
         reason = obstacle(self.settings) if error.rc == Rc.EOPNOTSUPP else ""
         return HashellError(Refused(what="the change", reason=reason)) if reason else None
 
     async def release_feature_set(self) -> None:
         cib = await self.newest()
-        if not held_feature_set(cib):
+        if not pinned_feature_set(cib):
             return
         if older := older_members(cib):
             raise HashellError(
@@ -211,7 +211,7 @@ class LiveCluster(Cluster):
             async with self._errors("the CIB manager", 120):
                 await self._cib.modify("cib", etree.Element("cib", crm_feature_set=FEATURE_SET))
         except CibError as error:
-            raise _refused("releasing the feature set", error.rc) from None
+            raise _error_for_result("releasing the feature set", error.rc) from None
         self._report_caveats()
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
@@ -226,7 +226,7 @@ class LiveCluster(Cluster):
                 else:
                     await self._cib.modify("status", status)
         except CibError as error:
-            raise _refused(f"ticket {ticket}", error.rc) from None
+            raise _error_for_result(f"ticket {ticket}", error.rc) from None
         self.change_count += 1
         await self._note_missing_quorum()
         self._report_caveats()
@@ -281,7 +281,7 @@ class LiveCluster(Cluster):
 
     def _changed(self, notification: etree._Element | None) -> None:
         if notification is not None and self._cib.cib is not None:
-            for place in cleaned_up(notification, self._cib.cib) if self.failures else ():
+            for place in find_cleaned_failures(notification, self._cib.cib) if self.failures else ():
                 self.failures.pop(place, None)
             for entry in filter(is_failure, notification.iter("lrm_rsc_op")):
                 resource = entry.get("id", "").rpartition("_last_failure_")[0]
@@ -320,7 +320,7 @@ class LiveCluster(Cluster):
             except IpcError as error:
                 if error.errno != errno.ENOTCONN:
                     raise
-                event = await end_of_fencing(self.settings, node, _CLIENT, since)
+                event = await wait_for_fencing_result(self.settings, node, _CLIENT, since)
                 ok, reason = event.state == "success", event.reason
         if not ok:
             raise HashellError(Refused(what=f"fencing {node}", reason=reason or rc_text(-201)))
@@ -347,13 +347,13 @@ class LiveCluster(Cluster):
     # -- attributes ------------------------------------------------------------------------------------------
 
     async def set_attribute(self, node: str, name: str, value: str | None, *, dampen: str = "") -> None:
-        from hashell.grammar.edit.nodes import transient
+        from hashell.grammar.edit.nodes import find_transient_pairs
 
         cib = await self.cib()
         remote = bool(node) and is_remote(cib, node)
         async with self._attrd() as attrd:
             await attrd.update(name, value, node=node or None, dampen=dampen or None, remote=remote)
-        if value != next((pair.get("value") for pair in transient(cib, node, name)), None):
+        if value != next((pair.get("value") for pair in find_transient_pairs(cib, node, name)), None):
             self.change_count += 1
 
     async def attributes(self, name: str) -> dict[str, str]:
@@ -364,9 +364,9 @@ class LiveCluster(Cluster):
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
         cib = await self.cib()
-        failed = to_forget(filter(self._has_failed, places_of(cib, resource, node)), node)
+        failed = select_deletable(filter(self._has_failed, find_histories(cib, resource, node)), node)
         remote = is_remote(cib, node)
-        await self._try_forgetting(failed)
+        await self._check_delete_permission(failed)
         async with self._attrd() as attrd:
             if not resource:
                 await attrd.clear_failures(None, operation or None, interval or None, node or None, remote=remote)
@@ -378,8 +378,8 @@ class LiveCluster(Cluster):
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
         cib = await self.cib()
-        places = to_forget(places_of(cib, resource, node), node)
-        await self._try_forgetting(places)
+        places = select_deletable(find_histories(cib, resource, node), node)
+        await self._check_delete_permission(places)
         async with self._attrd() as attrd:
             await attrd.clear_failures(resource or None, None, None, node or None, remote=is_remote(cib, node))
         self.change_count += 1
@@ -390,21 +390,21 @@ class LiveCluster(Cluster):
             await controller.reprobe(node, host_of(cib, node))
 
     async def fail(self, resource: str, node: str) -> None:
-        for place in places_of(await self.cib(), resource, node):
+        for place in find_histories(await self.cib(), resource, node):
             async with self._controller() as controller:
                 await controller.fail_resource(place.agent, place.node, place.router)
             self.change_count += 1
             return
         raise HashellError(Refused(what=f"failing {resource}", reason=f"it was never active on {node}"))
 
-    async def _try_forgetting(self, places: list[HistoryPlace]) -> None:
+    async def _check_delete_permission(self, places: list[HistoryPlace]) -> None:
         """Raise if ACLs forbid deleting these history entries. The attribute manager itself does not check ACLs."""
         for place in places if os.geteuid() else ():
             try:
                 async with self._errors("the CIB manager", 120):
                     await self._cib.delete_xpath(place.path, CallOption.DRYRUN)
             except CibError as error:
-                raise _refused(place.forgetting, error.rc) from None
+                raise _error_for_result(place.forgetting, error.rc) from None
 
     async def _forget(self, places: list[HistoryPlace]) -> None:
         if not places:
@@ -414,7 +414,7 @@ class LiveCluster(Cluster):
                 try:
                     await controller.delete_history(place.agent, place.node, place.router, cib_only=not place.online)
                 except Denied:
-                    raise _refused(place.forgetting, Rc.EACCES) from None
+                    raise _error_for_result(place.forgetting, Rc.EACCES) from None
                 except CrmdError as error:
                     raise HashellError(Refused(what=place.forgetting, reason=str(error))) from None
 
@@ -443,7 +443,7 @@ class LiveCluster(Cluster):
             async with self._attrd() as attrd:
                 await attrd.remove_node(node)
             async with self._errors("the CIB manager", 120):
-                await self._cib.delete_xpath(f"//node_state[@uname={literal(node)}]")
+                await self._cib.delete_xpath(f"//node_state[@uname={xpath_literal(node)}]")
 
     async def is_ours(self, node: str) -> bool:
         try:
@@ -453,9 +453,9 @@ class LiveCluster(Cluster):
             return False
 
     async def silent_controller(self, seconds: float) -> str | None:
-        from hashell.client.hosts import this_machine
+        from hashell.client.hosts import local_hostname
 
-        silent = self.settings.name or this_machine()
+        silent = self.settings.name or local_hostname()
         client = CrmdClient(self.settings)
         try:
             async with self._errors("the controller", seconds):
@@ -485,8 +485,8 @@ class LiveCluster(Cluster):
                 state = "no DC"
             calm = calm + 1 if state == "S_IDLE" else 0
             if on_wait and state != "S_IDLE":
-                followed = self._cib.cib if time.monotonic() - began > _TELL_SECONDS else None
-                on_wait((under_way(followed) if followed is not None else "") or state)
+                followed = self._cib.cib if time.monotonic() - began > _PROGRESS_SECONDS else None
+                on_wait((describe_pending_operations(followed) if followed is not None else "") or state)
             await asyncio.sleep(0.25)
         return True
 
@@ -518,10 +518,10 @@ class LiveCluster(Cluster):
             yield
         except TimeoutError:
             raise HashellError(NoAnswer(daemon=daemon, seconds=seconds)) from None
-        except StrangerError as error:
+        except UntrustedServerError as error:
             raise HashellError(error.diagnostic) from None
         except Denied:
-            raise _refused(f"the request to {daemon}", Rc.EACCES) from None
+            raise _error_for_result(f"the request to {daemon}", Rc.EACCES) from None
         except IpcError as error:
             if error.errno in (errno.EACCES, errno.EPERM):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None
@@ -542,18 +542,18 @@ class LiveCluster(Cluster):
             ) from None
 
 
-def _refused(what: str, rc: int) -> HashellError:
+def _error_for_result(what: str, rc: int) -> HashellError:
     """Return the user-facing error for a result code of the CIB manager."""
     if rc == Rc.EACCES:
         return HashellError(NotAllowed(what=what, user=user_name(os.geteuid())))
     return HashellError(Refused(what=what, reason=rc_text(rc)))
 
 
-def _patch(current: etree._Element, new: etree._Element) -> etree._Element | None:
+def _build_patch(current: etree._Element, new: etree._Element) -> etree._Element | None:
     """Return the patchset that gives `current` the configuration and schema of `new`, or None if they match."""
     old, wanted = current.find("configuration"), new.find("configuration")
     found = patchset.changes_within([(old, wanted)]) if old is not None and wanted is not None else []
-    root = shallow(current)
+    root = shallow_copy(current)
     if schema := new.get("validate-with"):
         root.set("validate-with", schema)
     if not found and root.attrib == current.attrib:

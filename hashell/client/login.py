@@ -13,16 +13,16 @@ _CONNECTION = "SSH_CONNECTION"
 _LOGIN = Path("/proc/self/loginuid")
 
 
-def connection(environ: Mapping[str, str] = os.environ) -> list[str]:
+def ssh_connection(environ: Mapping[str, str] = os.environ) -> list[str]:
     """Return the four fields of SSH_CONNECTION, or [] for a local login.
 
     sudo removes the variable, so the parent processes are searched too.
     """
-    words = environ.get(_CONNECTION, "").split() or next(_of_parents(), [])
+    words = environ.get(_CONNECTION, "").split() or next(_ancestor_connections(), [])
     return words if len(words) == 4 else []
 
 
-def _of_parents() -> Iterator[list[str]]:
+def _ancestor_connections() -> Iterator[list[str]]:
     """Yield the fields of SSH_CONNECTION from each ancestor process, as far as they are readable."""
     pid = os.getppid()
     while pid > 1:
@@ -34,9 +34,9 @@ def _of_parents() -> Iterator[list[str]]:
         yield from (each.partition("=")[2].split() for each in told if each.startswith(f"{_CONNECTION}="))
 
 
-def person(environ: Mapping[str, str] = os.environ) -> str:
+def describe_user(environ: Mapping[str, str] = os.environ) -> str:
     """Return a label such as `anna from 192.0.2.7`, which distinguishes people who share the root account."""
-    came = connection(environ)
+    came = ssh_connection(environ)
     return f"{_name(environ)} from {came[0]}" if came else _name(environ)
 
 

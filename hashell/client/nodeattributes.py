@@ -6,26 +6,26 @@ import asyncio
 import time
 
 from hashell.client.cluster import Cluster
-from hashell.grammar.edit.nodes import transient
+from hashell.grammar.edit.nodes import find_transient_pairs
 from hashell.model.values import is_true
 
 # Timeout and polling interval, in seconds, for an attribute change to appear in the CIB.
 _SECONDS = 30.0
-_LOOK_SECONDS = 0.1
+_POLL_SECONDS = 0.1
 
 
-async def end_transient(cluster: Cluster, node: str, attribute: str) -> None:
+async def clear_transient(cluster: Cluster, node: str, attribute: str) -> None:
     """Delete a transient attribute, and wait until the CIB shows that or the timeout expires. Raises HashellError."""
-    if not cluster.live or not transient(await cluster.newest(), node, attribute):
+    if not cluster.live or not find_transient_pairs(await cluster.newest(), node, attribute):
         return
     await cluster.set_attribute(node, attribute, None)
     until = time.monotonic() + _SECONDS
-    while transient(await cluster.newest(), node, attribute) and time.monotonic() < until:
-        await asyncio.sleep(_LOOK_SECONDS)
+    while find_transient_pairs(await cluster.newest(), node, attribute) and time.monotonic() < until:
+        await asyncio.sleep(_POLL_SECONDS)
 
 
-async def end_objection(cluster: Cluster, node: str, attribute: str) -> None:
+async def clear_transient_if_false(cluster: Cluster, node: str, attribute: str) -> None:
     """Delete a transient attribute if it is false, because it would override the permanent one. Raises HashellError."""
-    pairs = transient(await cluster.newest(), node, attribute) if cluster.live else []
+    pairs = find_transient_pairs(await cluster.newest(), node, attribute) if cluster.live else []
     if not all(is_true(pair.get("value")) for pair in pairs):
-        await end_transient(cluster, node, attribute)
+        await clear_transient(cluster, node, attribute)

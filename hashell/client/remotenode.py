@@ -36,7 +36,7 @@ class OwnRemoteNode:
 
 async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:
     """Return this host's identity as a remote node, or None if it is not one."""
-    if settings.embedded or not await _refuses(settings):
+    if settings.embedded or not await _has_remote_daemon(settings):
         return None
     client = CrmdClient(settings)
     name = ""
@@ -47,7 +47,7 @@ async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:
     return OwnRemoteNode(name)
 
 
-async def _refuses(settings: NodeSettings) -> bool:
+async def _has_remote_daemon(settings: NodeSettings) -> bool:
     """Return whether the pacemakerd socket fails with EREMOTEIO, by which a remote node's daemon identifies itself."""
     client = PacemakerClient(settings, "pacemakerd")
     try:

@@ -13,7 +13,7 @@ from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.localfiles import read_text
 
 # The suffix of configuration files in crm syntax.
-DRAWN = ".crm"
+CRM_SUFFIX = ".crm"
 
 
 @dataclass(frozen=True)
@@ -39,9 +39,9 @@ class LiveSource:
 Source = FileSource | LiveSource
 
 
-def is_drawing(path: Path) -> bool:
+def is_crm_file(path: Path) -> bool:
     """Return whether a path is an existing or new file in crm syntax. A .crm file that contains XML is not."""
-    if path.suffix != DRAWN:
+    if path.suffix != CRM_SUFFIX:
         return False
     try:
         with path.open("rb") as file:
@@ -88,7 +88,7 @@ def check_node(node: str, environ: Mapping[str, str]) -> None:
         raise failed(f"{node} is not a node of the cluster", f"nodes: {' '.join(names)}", reason="no-such-node")
 
 
-def shadow_folder(environ: Mapping[str, str]) -> Path:
+def shadow_directory(environ: Mapping[str, str]) -> Path:
     """Return the directory of shadow CIBs: as in Pacemaker, the CIB directory for root and ~/.cib for others."""
     if chosen := environ.get("CIB_shadow_dir"):
         return Path(chosen)
@@ -101,18 +101,20 @@ def find_shadow(environ: Mapping[str, str], name: str) -> Path:
 
     Releases before 1.0 kept shadow CIBs directly in the home directory. Those are used in place.
     """
-    path = shadow_folder(environ) / f"shadow.{name}"
-    former = _former_shadow_folder(environ) / f"shadow.{name}"
+    path = shadow_directory(environ) / f"shadow.{name}"
+    former = _legacy_shadow_directory(environ) / f"shadow.{name}"
     return former if not os.path.exists(path) and _looks_like_cib(former) else path
 
 
 def list_shadows(environ: Mapping[str, str]) -> list[str]:
     """Return the sorted names of all shadow CIBs. Raises OSError."""
-    former = filter(_looks_like_cib, _former_shadow_folder(environ).glob("shadow.*"))
-    return sorted({path.name.removeprefix("shadow.") for path in (*shadow_folder(environ).glob("shadow.*"), *former)})
+    former = filter(_looks_like_cib, _legacy_shadow_directory(environ).glob("shadow.*"))
+    return sorted(
+        {path.name.removeprefix("shadow.") for path in (*shadow_directory(environ).glob("shadow.*"), *former)}
+    )
 
 
-def _former_shadow_folder(environ: Mapping[str, str]) -> Path:
+def _legacy_shadow_directory(environ: Mapping[str, str]) -> Path:
     return Path(environ.get("CIB_shadow_dir") or environ.get("HOME") or "/")
 
 

@@ -25,21 +25,21 @@ class LastKnown:
     words: str
 
 
-def last_written(source: Source, error: HashellError) -> LastKnown | None:
+def find_saved_cib(source: Source, error: HashellError) -> LastKnown | None:
     """Return the last saved CIB, without status, if `error` means that the cluster is not running.
 
     Return None after any other error, or if the file is missing or unreadable.
     """
     if not isinstance(source, LiveSource) or not isinstance(error.diagnostics[0], NotConnected):
         return None
-    found = _written(source.settings)
+    found = _read_saved(source.settings)
     if found is None and source.settings == NodeSettings():
-        others = [_written(settings) for settings in embedded_nodes(embedded_dir(os.environ))]
+        others = [_read_saved(settings) for settings in embedded_nodes(embedded_dir(os.environ))]
         found = max((one for one in others if one is not None), key=lambda one: CibVersion.of(one.cib), default=None)
     return found
 
 
-def member_file(source: Source) -> etree._Element | None:
+def read_member_cib(source: Source) -> etree._Element | None:
     """Return a cluster member's CIB file, even while the node is running.
 
     This is faster than a query, but may lack the latest change. Return None if the file is unreadable, or if the host
@@ -58,13 +58,13 @@ def _read(path: Path) -> etree._Element | None:
     return cib if cib.tag == "cib" else None
 
 
-def _written(settings: NodeSettings) -> LastKnown | None:
+def _read_saved(settings: NodeSettings) -> LastKnown | None:
     path = settings.cib_dir / "cib.xml"
     cib = _read(path)
     if cib is None:
         return None
-    from hashell.model.dates import stamp
+    from hashell.model.dates import format_local_time
 
     when = int(path.stat().st_mtime)
-    what = f"showing the configuration that this node saved at {stamp(when)}: {path}"
+    what = f"showing the configuration that this node saved at {format_local_time(when)}: {path}"
     return LastKnown(cib, when, f"the cluster is not running here; {what}")

@@ -15,7 +15,7 @@ VERBS: Mapping[str, tuple[str, str]] = {
 }
 
 
-def written_by(verb: str, when: float) -> dict[str, str]:
+def ticket_attributes(verb: str, when: float) -> dict[str, str]:
     """Return the state attributes that a ticket action sets. when: the time of a grant, in epoch seconds."""
     name, value = VERBS[verb]
     return {name: value} | ({"last-granted": str(int(when))} if verb == "grant" else {})

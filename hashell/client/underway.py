@@ -13,7 +13,7 @@ from hashell.model.values import integer_of
 _SHOWN = 3
 
 
-def under_way(cib: etree._Element) -> str:
+def describe_pending_operations(cib: etree._Element) -> str:
     """Return a short list of the pending non-recurring operations, or ""."""
     found = sorted(_pending(cib))
     more = f" and {len(found) - _SHOWN} more" if len(found) > _SHOWN else ""

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Sequence
 from pathlib import Path
 
-from hashell.client.hosts import Host, own_cluster, this_machine
+from hashell.client.hosts import Host, local_hostname, read_local_conf
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.supervisor.prepare import running_pid
@@ -17,20 +17,20 @@ def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
     if settings.embedded:
         return ()
     with contextlib.suppress(HashellError):
-        text = own_cluster(settings)
-        if text is not None and (this_machine() in text.voters() or _was_started_as_one(settings)):
-            return tuple(name for name in text.names() if name not in (*text.voters(), this_machine()))
+        text = read_local_conf(settings)
+        if text is not None and (local_hostname() in text.voters() or _was_started_as_voter(settings)):
+            return tuple(name for name in text.names() if name not in (*text.voters(), local_hostname()))
     return ()
 
 
 def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
     """Return the hosts that are not voters. Raises HashellError."""
-    text = own_cluster(NodeSettings())
+    text = read_local_conf(NodeSettings())
     voters = text.voters() if text is not None else []
     return [host for host in hosts if host.name not in voters]
 
 
-def _was_started_as_one(settings: NodeSettings) -> bool:
+def _was_started_as_voter(settings: NodeSettings) -> bool:
     """Return whether the node was started with `hashelld --only-ring`, which corosync.conf need not reflect."""
     try:
         return b"--only-ring" in Path(f"/proc/{running_pid(settings)}/cmdline").read_bytes().split(b"\0")

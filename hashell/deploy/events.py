@@ -7,17 +7,17 @@ from collections.abc import Callable
 from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.model.diagnostics import Diagnostic
 
-Tell = Callable[[Diagnostic], object]
+ProgressCallback = Callable[[Diagnostic], object]
 
 
-def note(tell: Tell, message: str) -> None:
+def note(tell: ProgressCallback, message: str) -> None:
     tell(Note(message=message))
 
 
-def mark_changed(tell: Tell) -> None:
+def mark_changed(tell: ProgressCallback) -> None:
     """Report that a host was modified."""
     tell(HostChanged())
 
 
-def warn(tell: Tell, message: str, hint: str = "") -> None:
+def warn(tell: ProgressCallback, message: str, hint: str = "") -> None:
     tell(Warned(message=message, hint=hint))

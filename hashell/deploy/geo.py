@@ -14,12 +14,12 @@ from functools import partial
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, other_host, own_of, this_host
-from hashell.deploy.events import Tell, note, warn
-from hashell.deploy.machines.addresses import is_own
+from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host, this_host
+from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.machines.addresses import is_local_address
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.ring.conffile import check_one_cluster
-from hashell.deploy.running import Running, configuration
+from hashell.deploy.running import LocalCluster, configuration
 from hashell.lightclass import dataclass
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -30,7 +30,7 @@ _KEY_BYTES = 64
 # Seconds that other sites wait after a ticket expires, because the old holder only then begins to stop resources.
 _ACQUIRE_AFTER = 180
 # Prints the missing packages. booth-pacemaker depends on Pacemaker, so it is listed only where Pacemaker is installed.
-_LACKS = (
+_LIST_MISSING_PACKAGES = (
     "PATH=$PATH:/usr/sbin; command -v boothd >/dev/null || echo booth; ! pacemakerd --features >/dev/null 2>&1 || "
     "test -e /usr/lib/ocf/resource.d/pacemaker/booth-site || echo booth-pacemaker"
 )
@@ -54,7 +54,7 @@ class Booth:
         return re.findall(rf'^\s*{re.escape(key)}\s*=\s*"?([^"\s]+)', self.conf, re.MULTILINE)
 
 
-def sites(text: str) -> dict[str, str]:
+def parse_sites(text: str) -> dict[str, str]:
     """Parse a list of NAME=IP pairs into site addresses by cluster name. Raises HashellError."""
     found: dict[str, str] = {}
     for word in re.split(r"[\s,;]+", text.strip()):
@@ -74,7 +74,7 @@ def arbitrator_address(word: str) -> str:
     if not word:
         return ""
     try:
-        return str(socket.getaddrinfo(other_host(word).name, None, type=socket.SOCK_DGRAM)[0][4][0])
+        return str(socket.getaddrinfo(parse_ssh_host(word).name, None, type=socket.SOCK_DGRAM)[0][4][0])
     except OSError:
         raise failed(f"cannot resolve arbitrator {word}", "for example: -a 192.0.2.30", reason="no-address") from None
 
@@ -89,13 +89,13 @@ def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: 
     return "\n".join(lines) + "\n"
 
 
-def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
+def own_address(running: LocalCluster, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
     """Return the site address of the cluster on `hosts`.
 
     Raises HashellError if it is not in `clusters` or is already a site.
     """
     config = configuration(running)
-    name = config.query.options().get("cluster-name") or CorosyncText(own_of(hosts).conf()).cluster
+    name = config.query.options().get("cluster-name") or CorosyncText(local_or_first(hosts).conf()).cluster
     if name not in clusters:
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
         raise failed(
@@ -122,12 +122,12 @@ def new_key() -> bytes:
     return bytes([secrets.choice(range(1, 256))]) + secrets.token_bytes(_KEY_BYTES - 1)
 
 
-def booth_of(first: str, address: str = "") -> Booth:
+def fetch_booth(first: str, address: str = "") -> Booth:
     """Fetch the booth configuration and key from node `first`.
 
     Raises HashellError if they are missing, or if `address` is given and is not a site.
     """
-    other = other_host(first)
+    other = parse_ssh_host(first)
     if other.run(f"test -r {_CONF} -a -r {_KEY}").returncode:
         raise failed(
             f"{other.name} is not in a geo cluster",
@@ -144,7 +144,7 @@ def booth_of(first: str, address: str = "") -> Booth:
     return booth
 
 
-def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: str) -> Plan:
+def plan_site(running: LocalCluster, hosts: Sequence[Host], booth: Booth, address: str) -> Plan:
     """Return the plan that makes the cluster on `hosts` the site at `address`.
 
     Raises HashellError as `check_one_cluster` does.
@@ -159,18 +159,21 @@ def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: st
     )
     return Plan(
         hosts,
-        [*_files(hosts, booth), Step("define the resource group g-booth", lambda _: running.configure(statements))],
+        [
+            *_file_steps(hosts, booth),
+            Step("define the resource group g-booth", lambda _: running.configure(statements)),
+        ],
         f"set up this cluster as the site with address {address}:",
-        endings=[Step("", partial(_tell_next, hosts))],
+        endings=[Step("", partial(_report_next_steps, hosts))],
         files=_FILES,
     )
 
 
-def _files(hosts: Sequence[Host], booth: Booth) -> list[Step]:
+def _file_steps(hosts: Sequence[Host], booth: Booth) -> list[Step]:
     """Return the steps that write booth's files to every node, because booth may run on any of them."""
 
     def writing(path: Path, data: bytes) -> Step:
-        def do(_tell: Tell) -> None:
+        def do(_tell: ProgressCallback) -> None:
             for host in hosts:
                 host.write(path, data, _FILES[path])
 
@@ -179,9 +182,9 @@ def _files(hosts: Sequence[Host], booth: Booth) -> list[Step]:
     return [writing(_KEY, booth.key), writing(_CONF, booth.conf.encode())]
 
 
-def _tell_next(hosts: Sequence[Host], tell: Tell) -> None:
+def _report_next_steps(hosts: Sequence[Host], tell: ProgressCallback) -> None:
     note(tell, "resource group g-booth defined; `resource start g-booth` once every site has joined")
-    lacking = {host.name: host.run(_LACKS).stdout.decode().split() for host in hosts}
+    lacking = {host.name: host.run(_LIST_MISSING_PACKAGES).stdout.decode().split() for host in hosts}
     if packages := sorted({package for found in lacking.values() for package in found}):
         without = ", ".join(name for name, found in lacking.items() if found)
         warn(tell, f"booth is not installed on {without}", f"on those nodes: apt install {' '.join(packages)}")
@@ -189,9 +192,9 @@ def _tell_next(hosts: Sequence[Host], tell: Tell) -> None:
 
 def plan_arbitrator(first: str) -> Plan:
     """Return the plan that makes this host the arbitrator of the geo cluster of node `first`. Raises HashellError."""
-    booth = booth_of(first)
+    booth = fetch_booth(first)
     arbitrators = booth.values("arbitrator")
-    if not any(map(is_own, arbitrators)):
+    if not any(map(is_local_address, arbitrators)):
         raise failed(
             f"this host is not the arbitrator of {first}'s geo cluster: {', '.join(arbitrators) or 'it has none'}",
             "the arbitrator is set with geo_init -a ADDRESS",
@@ -199,10 +202,10 @@ def plan_arbitrator(first: str) -> Plan:
         )
     here = [this_host()]
     start = Step("start booth, now and at boot", _start_arbitrator)
-    return Plan(here, _files(here, booth), "set up this host as arbitrator:", endings=[start], files=_FILES)
+    return Plan(here, _file_steps(here, booth), "set up this host as arbitrator:", endings=[start], files=_FILES)
 
 
-def _start_arbitrator(tell: Tell) -> None:
+def _start_arbitrator(tell: ProgressCallback) -> None:
     result = this_host().run(_START)
     if result.returncode:
         raise failed(

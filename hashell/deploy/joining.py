@@ -18,24 +18,24 @@ from typing import Any
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, at_once, last_line, other_host, own_cluster, this_host, this_machine
+from hashell.client.hosts import Host, last_line, local_hostname, map_hosts, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import node
-from hashell.deploy.events import Tell, note
-from hashell.deploy.lock import locked
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import sshkeys
-from hashell.deploy.machines.addresses import address_of, is_own, is_reached
+from hashell.deploy.machines.addresses import find_local_address, is_local_address, is_reachable
 from hashell.deploy.machines.unit import enable_running, prepare
-from hashell.deploy.node import runs
+from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
-from hashell.deploy.plan import Plan, Step, carry_out
+from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import certificates, conffile
-from hashell.deploy.ring.check import checked
-from hashell.deploy.running import Running
+from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.running import LocalCluster
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
-from hashell.deploy.sbd.setup import Setup, of_joining
+from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
 from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
-from hashell.deploy.snapshot import keep, set_state_aside
+from hashell.deploy.snapshot import archive_cib_directory, back_up_file
 from hashell.lightclass import dataclass, replace
 from hashell.model.cibsecrets import required_secrets
 from hashell.model.commandcodes import ExitCode
@@ -57,7 +57,7 @@ _VOTE = re.compile(r"^(expected|total) votes: *(\d+)", re.MULTILINE | re.IGNOREC
 
 
 @dataclass(frozen=True)
-class Joining:
+class JoinTarget:
     """The cluster to join, and this host's role in it."""
 
     contact: Host
@@ -69,37 +69,37 @@ class Joining:
 
     @property
     def was_in(self) -> bool:
-        return this_machine() in self.text.names()
+        return local_hostname() in self.text.names()
 
     @property
     def others(self) -> list[Host]:
-        return [Host(name, self.contact.settings) for name in self.text.names() if name != this_machine()]
+        return [Host(name, self.contact.settings) for name in self.text.names() if name != local_hostname()]
 
     def new_conf(self) -> str:
         """Return the cluster's corosync.conf with this host added. Raises HashellError."""
         text = CorosyncEditor(str(self.text))
         if not self.was_in:
-            text.add_node(this_machine(), self.addresses[0], self.addresses[1:], only_ring=self.voter)
-        return checked(str(text), bundled=True)
+            text.add_node(local_hostname(), self.addresses[0], self.addresses[1:], only_ring=self.voter)
+        return validate_conf(str(text), bundled=True)
 
-    def is_done(self, running: Running) -> bool:
+    def is_done(self, running: LocalCluster) -> bool:
         """Return whether this host is already an online member with the same corosync.conf."""
         settings, new = NodeSettings(), self.new_conf()
         try:
             same = read_text(settings.corosync_conf) == new and settings.authkey.exists()
         except OSError:
             return False
-        return same and self.was_in and runs(settings) and (self.voter or running.is_online())
+        return same and self.was_in and is_cluster_running(settings) and (self.voter or running.is_online())
 
 
 # -- checks ------------------------------------------------------------------------------------------------------
 
 
-def look(tell: Tell, options: Options) -> Joining:
+def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
     """Inspect the target cluster and this host. Raises HashellError if the host cannot join."""
     conffile.check_writable(NodeSettings())
-    contact = other_host(options.contact)
-    if contact.name in (this_machine(), "localhost"):
+    contact = parse_ssh_host(options.contact)
+    if contact.name in (local_hostname(), "localhost"):
         raise failed(
             f"{contact.name} is the local host",
             "specify a node of the cluster to join: -c HOST",
@@ -116,14 +116,14 @@ def look(tell: Tell, options: Options) -> Joining:
             reason="unsupported-on-pacemaker",
         )
     addresses = _own_addresses(text, options)
-    disks = None if options.voter else of_joining(contact, this_host())
-    found = Joining(contact, text, addresses, disks, options.voter or this_machine() in text.voters())
+    disks = None if options.voter else setup_for_joining_host(contact, this_host())
+    found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
     return replace(found, apart=sshkeys.need_exchange(contact, found.others))
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
     """Fetch corosync.conf from `contact`. Raises HashellError if its cluster cannot be joined."""
-    text = conffile.cluster_of(contact)
+    text = conffile.read_cluster_conf(contact)
     if text is None:
         raise failed(
             f"{contact.name} is not in a cluster",
@@ -156,19 +156,19 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
 def _check_own_state(text: CorosyncText, contact: Host) -> None:
     """Raise HashellError if this host belongs to another cluster."""
     settings = NodeSettings()
-    own = own_cluster(settings)
+    own = read_local_conf(settings)
     if own is None:
-        if runs(settings):
+        if is_cluster_running(settings):
             raise failed("a cluster is already running on this host", "`cluster stop` first", reason="cluster-running")
         return
-    me = this_machine()
+    me = local_hostname()
     if own.cluster != text.cluster:
         raise failed(
             f"this host is in cluster {own.cluster}, but {contact.name} is in {text.cluster}",
             f"remove it first: cluster remove -F {me}",
             reason="different-cluster",
         )
-    if me not in text.names() and runs(settings):
+    if me not in text.names() and is_cluster_running(settings):
         raise failed(
             f"this host runs a separate cluster named {own.cluster} and is not in the node list of {contact.name}",
             f"remove it first: cluster remove -F {me}",
@@ -179,11 +179,11 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
 def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
     """Return this host's address on each link. Raises HashellError."""
     links = text.links()
-    me = this_machine()
-    wanted = [address_of(word) for word in options.addresses]
+    me = local_hostname()
+    wanted = [find_local_address(word) for word in options.addresses]
     if me in text.names():
         listed = [of_link[me] for of_link in links.values() if me in of_link]
-        if not all(map(is_own, listed)) or (wanted and wanted != listed):
+        if not all(map(is_local_address, listed)) or (wanted and wanted != listed):
             raise failed(
                 f"the cluster has a node {me} already, with address {' '.join(listed)}",
                 f"remove that node first (cluster remove {me}), or change this host's name",
@@ -191,7 +191,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
             )
         return listed
     # Default to the source address of the route to any one node on each link.
-    addresses = wanted or [address_of(towards=next(iter(of_link.values()))) for of_link in links.values()]
+    addresses = wanted or [find_local_address(towards=next(iter(of_link.values()))) for of_link in links.values()]
     if len(addresses) != len(links):
         raise failed(
             f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i specifies {len(addresses)}",
@@ -201,11 +201,11 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
     return addresses
 
 
-def _check_reached(joining: Joining) -> None:
+def _check_reachable(joining: JoinTarget) -> None:
     """Raise HashellError if a local address cannot reach any node on its link."""
     for own, (number, of_link) in zip(joining.addresses, joining.text.links().items()):
-        there = [address for name, address in of_link.items() if name != this_machine()]
-        if there and not any(is_reached(address, own) for address in there):
+        there = [address for name, address in of_link.items() if name != local_hostname()]
+        if there and not any(is_reachable(address, own) for address in there):
             raise failed(
                 f"cannot reach any node on link {number} ({', '.join(there)}) from {own}",
                 "specify another address with -i ADDRESS, or use -F to try anyway",
@@ -216,38 +216,41 @@ def _check_reached(joining: Joining) -> None:
 # -- joining -----------------------------------------------------------------------------------------------------
 
 
-def plan(running: Running, options: Options, joining: Joining) -> Plan:
+def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
     """Return the plan that adds this host to the cluster. Raises HashellError."""
     here, others, new = this_host(), joining.others, joining.new_conf()
-    settings, ran = here.settings, runs(here.settings)
+    settings, ran = here.settings, is_cluster_running(here.settings)
     names = ", ".join(host.name for host in others)
     ways = f"exchange root's ssh keys between {here.name} and {names}"
     old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
     kept = ", keeping a backup" if settings.corosync_conf.exists() else ""
     told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and reload it"
     role = ", as a voter" if joining.voter else ""
-    before_sbd = sbdmachine.files_of(here) if joining.disks is not None else None
+    before_sbd = sbdmachine.read_config(here) if joining.disks is not None else None
     steps = [
         Step(
             f"set aside {settings.cib_dir}, the configuration of a former cluster" if old else "",
-            lambda _: None if ran else set_state_aside(here),
+            lambda _: None if ran else archive_cib_directory(here),
         ),
-        Step(f"write {settings.authkey} and {settings.corosync_conf} here{kept}", lambda _: _take_files(joining, new)),
+        Step(
+            f"write {settings.authkey} and {settings.corosync_conf} here{kept}",
+            lambda _: _install_cluster_files(joining, new),
+        ),
         # Needed even if this node is already listed: an interrupted join may have updated only some nodes.
-        Step(told, lambda _: _tell_others(joining, new, force=options.force), partial(_forget_here, joining)),
+        Step(told, lambda _: _update_peers(joining, new, force=options.force), partial(_undo_peer_update, joining)),
         Step("start the cluster here", partial(_start, running, joining)),
     ]
     if joining.disks is not None and before_sbd is not None:
         equip = partial(applying.install_joining, here, joining.disks)
-        steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.put_back, here, before_sbd)))
-        steps.append(Step("", lambda _: applying.adjust(running, [*others, here])))
+        steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.restore_config, here, before_sbd)))
+        steps.append(Step("", lambda _: applying.adjust_to_node_count(running, [*others, here])))
     steps[1:1] = _plan_secrets(joining)
     return Plan(
         [here, *others],
         steps,
         f"add {here.name} ({' '.join(joining.addresses)}) to cluster {joining.text.cluster} of {names}{role}:",
         [
-            *([Step(ways, lambda tell: _open_ways(tell, joining))] if joining.apart else []),
+            *([Step(ways, lambda tell: _exchange_ssh_keys(tell, joining))] if joining.apart else []),
             Step("", lambda tell: prepare(tell, here)),
             Step("", lambda tell: sbdmachine.disable_if_unconfigured(tell, here)),
         ],
@@ -255,7 +258,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
     )
 
 
-def _plan_secrets(joining: Joining) -> list[Step]:
+def _plan_secrets(joining: JoinTarget) -> list[Step]:
     """Return the step that fetches the secrets. A voter runs no agents, so it gets none."""
     if joining.voter:
         return []
@@ -269,31 +272,31 @@ def _plan_secrets(joining: Joining) -> list[Step]:
     return []
 
 
-def join(tell: Tell, running: Running, options: Options, joining: Joining) -> ExitCode:
+def join(tell: ProgressCallback, running: LocalCluster, options: Options, joining: JoinTarget) -> ExitCode:
     """Join the cluster while holding the node list lock. Raises HashellError.
 
     corosync.conf is fetched again, because other nodes may have joined since the checks.
     """
     if joining.apart:
-        _open_ways(tell, joining)
+        _exchange_ssh_keys(tell, joining)
     if not options.force:
-        _check_reached(joining)
+        _check_reachable(joining)
     here = this_host()
     nodes = [here if name == here.name else Host(name, here.settings) for name in joining.text.names()]
-    with locked(tell, nodes):
+    with lock_node_list(tell, nodes):
         now = replace(joining, text=_cluster_of(joining.contact, options.name), apart=False)
         # The contact may have been named by an address.
         called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
         origin = next((name for name in now.text.names() if name in called), now.contact.name)
         conffile.check_current(now.new_conf(), origin, now.others)
-        return carry_out(plan(running, options, now), tell)
+        return execute_plan(plan(running, options, now), tell)
 
 
-def _open_ways(tell: Tell, joining: Joining) -> None:
-    sshkeys.exchange(tell, [this_machine(), *(host.name for host in joining.others)], joining.contact)
+def _exchange_ssh_keys(tell: ProgressCallback, joining: JoinTarget) -> None:
+    sshkeys.exchange(tell, [local_hostname(), *(host.name for host in joining.others)], joining.contact)
 
 
-def _take_files(joining: Joining, conf: str) -> None:
+def _install_cluster_files(joining: JoinTarget, conf: str) -> None:
     """Install the cluster's authkey, certificates and corosync.conf locally, backing up the old key and file."""
     contact, here = joining.contact, this_host()
     path = Path(joining.text.value("totem.keyfile", str(here.settings.authkey)))
@@ -304,22 +307,22 @@ def _take_files(joining: Joining, conf: str) -> None:
             "cluster traffic is encrypted, so the key is required",
             reason="cannot-read",
         )
-    keep(here.settings.corosync_conf)
-    certificates.take_over(contact, here)
+    back_up_file(here.settings.corosync_conf)
+    certificates.copy_bundle(contact, here)
     if key.returncode == 0 and not (path.exists() and path.read_bytes() == key.stdout):
-        keep(path)
+        back_up_file(path)
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, key.stdout, mode=0o400)
     here.settings.corosync_conf.parent.mkdir(parents=True, exist_ok=True)
     write_atomically(here.settings.corosync_conf, conf, mode=0o644)
 
 
-def _tell_others(joining: Joining, conf: str, *, force: bool) -> None:
+def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
     """Write the new corosync.conf to the other nodes and reload it.
 
     They then expect this host's vote, so its node must start immediately.
     """
-    at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
+    map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     if not force:
         _check_votes(joining.contact, CorosyncText(conf))
     conffile.reload(joining.contact)
@@ -331,7 +334,7 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
     `text` is their new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
-    votes = _ring(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
+    votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
     expected, total = votes.get("expected", 0), votes.get("total", 0)
     if not expected or text.get("quorum.two_node") == ["1"] or text.get("quorum.device.model"):
         return
@@ -346,7 +349,7 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
         )
 
 
-def _ring(said: str) -> dict[str, Any]:
+def _parse_ring_status(said: str) -> dict[str, Any]:
     """Parse the JSON output of `corosync status`; return {} if it is not a JSON object."""
     try:
         found = json.loads(said)
@@ -355,43 +358,43 @@ def _ring(said: str) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
-def _unlist(joining: Joining) -> None:
+def _remove_from_peer_configs(joining: JoinTarget) -> None:
     """Remove this host from the other nodes' corosync.conf, unless it has become a member.
 
     This restores the expected votes before the local node is stopped, which can take minutes.
     """
-    ring = _ring(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
+    ring = _parse_ring_status(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
     members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
-    if members and this_machine() not in members and not joining.was_in:
-        at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
+    if members and local_hostname() not in members and not joining.was_in:
+        map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
         conffile.reload(joining.contact)
 
 
-def _forget_here(joining: Joining) -> None:
+def _undo_peer_update(joining: JoinTarget) -> None:
     """Reload the restored corosync.conf on the other nodes, and delete this node from the CIB if it was new."""
     try:
         conffile.reload(joining.contact)
     finally:
         if not joining.was_in:
-            joining.contact.run(f"hashell -F node delete {shlex.quote(this_machine())}")
+            joining.contact.run(f"hashell -F node delete {shlex.quote(local_hostname())}")
 
 
-def _start(running: Running, joining: Joining, tell: Tell) -> ExitCode:
+def _start(running: LocalCluster, joining: JoinTarget, tell: ProgressCallback) -> ExitCode:
     try:
-        if not runs(NodeSettings()):
+        if not is_cluster_running(NodeSettings()):
             node.start(tell)
         code = ExitCode.OK if joining.voter else settle(tell, running)
     except BaseException:
         with suppress(HashellError):  # the rollback follows and reports its own failures
-            _unlist(joining)
+            _remove_from_peer_configs(joining)
         raise
     enable_running(tell, this_host())
     only = " as a voter, which runs no resources" if joining.voter else ""
-    note(tell, f"{this_machine()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
+    note(tell, f"{local_hostname()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
     return code
 
 
-def settle(tell: Tell, running: Running) -> ExitCode:
+def settle(tell: ProgressCallback, running: LocalCluster) -> ExitCode:
     """Wait until this node is online and the cluster is idle. Raises HashellError."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     code = running.settle()
@@ -401,7 +404,7 @@ def settle(tell: Tell, running: Running) -> ExitCode:
     while not running.is_online():
         if time.monotonic() > deadline:
             raise failed(
-                f"{this_machine()} is not online after {_ONLINE_SECONDS:.0f} s",
+                f"{local_hostname()} is not online after {_ONLINE_SECONDS:.0f} s",
                 "`corosync status` shows whether the other nodes are reachable",
                 reason="node-not-online",
             )

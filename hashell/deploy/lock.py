@@ -10,17 +10,17 @@ from contextlib import contextmanager
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import ProgressCallback, note
 
 _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files
 _REACHED, _HELD = b"reached", b"held"
 # Longer than the slowest join, so that a waiting caller gets the lock.
 _LOCK_SECONDS = 1200
-_PATIENCE = 1.0
+_NOTIFY_AFTER_SECONDS = 1.0
 
 
 @contextmanager
-def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
+def lock_node_list(tell: ProgressCallback, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
     """Lock the node list of the cluster on `hosts` for the duration of the block.
 
     The lock is taken on the first reachable host and is released when the connection closes. Raises HashellError.
@@ -54,10 +54,10 @@ def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
             holder.communicate()
 
 
-def _is_held(tell: Tell, holder: subprocess.Popen[bytes]) -> bool:
+def _is_held(tell: ProgressCallback, holder: subprocess.Popen[bytes]) -> bool:
     assert holder.stdout is not None
     if holder.stdout.readline().strip() != _REACHED:
         return False
-    if not select.select([holder.stdout], [], [], _PATIENCE)[0]:
+    if not select.select([holder.stdout], [], [], _NOTIFY_AFTER_SECONDS)[0]:
         note(tell, "waiting for another change to the cluster's node list to finish")
     return holder.stdout.readline().strip() == _HELD

@@ -9,11 +9,11 @@ import time
 from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from hashell.client.diagnostics import FIRST_STEP, CommandFailed, failed
+from hashell.client.diagnostics import NO_CLUSTER_HINT, CommandFailed, failed
 from hashell.client.hosts import Host, last_line
 from hashell.client.source import is_running
-from hashell.deploy.events import Tell, mark_changed, note
-from hashell.deploy.machines.unit import UNIT, elsewhere, has_unit
+from hashell.deploy.events import ProgressCallback, mark_changed, note
+from hashell.deploy.machines.unit import UNIT, has_unit, run_hashell_on
 from hashell.deploy.sbd.machine import sbd_delay
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
@@ -28,13 +28,13 @@ _UNCHANGED = {"start": "the cluster runs already on this machine", "stop": "no c
 _DONE = {"start": "the cluster is started", "stop": "the cluster is stopped", "restart": "the cluster is restarted"}
 
 
-def runs(settings: NodeSettings) -> bool:
+def is_cluster_running(settings: NodeSettings) -> bool:
     """Return whether hashell or Pacemaker is running on this host."""
     return bool(running_pid(settings)) or is_running(settings)
 
 
-def on_machines(
-    tell: Tell, verb: str, hosts: Sequence[Host], *, agreed: bool = True, last: Collection[str] = ()
+def control_nodes(
+    tell: ProgressCallback, verb: str, hosts: Sequence[Host], *, agreed: bool = True, last: Collection[str] = ()
 ) -> None:
     """Run `cluster VERB` (start, stop or restart) on `hosts`. Raises HashellError listing all failures.
 
@@ -45,7 +45,7 @@ def on_machines(
     last: hosts to handle after the others, such as voters, whose votes could get a slow node fenced.
     """
     turns = [host for host in hosts if host.name not in last], [host for host in hosts if host.name in last]
-    bad = [problem for turn in turns for problem in _together(tell, verb, turn, agreed) if problem]
+    bad = [problem for turn in turns for problem in _control_in_parallel(tell, verb, turn, agreed) if problem]
     if bad:
         raise failed(
             f"cluster {verb}: {'; '.join(bad)}",
@@ -55,14 +55,14 @@ def on_machines(
         )
 
 
-def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> list[str]:
+def _control_in_parallel(tell: ProgressCallback, verb: str, hosts: Sequence[Host], agreed: bool) -> list[str]:
     """Run `cluster VERB` on `hosts` in parallel and return each host's error message, or "" on success."""
     others = [h for h in hosts if not h.local]
     fine = {"start": ExitCode.EXISTS, "stop": ExitCode.NOT_RUNNING}.get(verb)
 
     def one(host: Host) -> str:
         try:
-            result = elsewhere(host, f"{'-y ' if agreed else ''}cluster {verb}")
+            result = run_hashell_on(host, f"{'-y ' if agreed else ''}cluster {verb}")
         except HashellError as error:
             return error.diagnostics[0].text()
         if result.returncode == 0 and (verb not in _UNCHANGED or _UNCHANGED[verb].encode() not in result.stdout):
@@ -71,7 +71,7 @@ def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> lis
 
     with ThreadPoolExecutor(max_workers=16) as pool:
         waiting = pool.map(one, others)
-        problems = [_here(tell, verb, fine)] if len(others) < len(hosts) else []
+        problems = [_control_local_node(tell, verb, fine)] if len(others) < len(hosts) else []
         for host, problem in zip(others, waiting):
             problems.append(problem)
             if not problem:
@@ -79,7 +79,7 @@ def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> lis
     return problems
 
 
-def _here(tell: Tell, verb: str, fine: ExitCode | None) -> str:
+def _control_local_node(tell: ProgressCallback, verb: str, fine: ExitCode | None) -> str:
     try:
         if verb != "start":
             stop(tell)
@@ -92,13 +92,13 @@ def _here(tell: Tell, verb: str, fine: ExitCode | None) -> str:
     return ""
 
 
-def start(tell: Tell) -> None:
+def start(tell: ProgressCallback) -> None:
     """Start the local node, through systemd if the unit is installed. Raises HashellError."""
     if running_pid(NodeSettings()):
         note(tell, _UNCHANGED["start"])
         return
     if not NodeSettings().corosync_conf.exists():
-        raise failed("this host is not in a cluster", FIRST_STEP, reason="not-in-cluster")
+        raise failed("this host is not in a cluster", NO_CLUSTER_HINT, reason="not-in-cluster")
     unit = has_unit()
     words = ["systemctl", "start", UNIT] if unit else python_command("hashell.stack.hashelld")
     if unit and (seconds := sbd_delay()):
@@ -106,7 +106,7 @@ def start(tell: Tell) -> None:
     began = int(time.time())
     result = subprocess.run(words, capture_output=True, text=True)
     if result.returncode:
-        said = _of_journal(began) if unit else result.stderr
+        said = _last_journal_line(began) if unit else result.stderr
         if unit and not said and subprocess.run(["systemctl", "is-failed", "--quiet", "sbd.service"]).returncode == 0:
             raise failed(
                 "cannot start the node: it requires sbd.service, which failed",
@@ -132,13 +132,13 @@ def start(tell: Tell) -> None:
     note(tell, "the cluster is started on this machine")
 
 
-def _of_journal(began: int) -> str:
+def _last_journal_line(began: int) -> str:
     """Return hashelld's last journal line since `began`, because systemctl does not print why a start failed."""
     words = ["journalctl", "-q", "-u", UNIT, "-t", "hashelld", "-S", f"@{began}", "-n", "1", "-o", "cat"]
     return subprocess.run(words, capture_output=True, text=True).stdout
 
 
-def stop(tell: Tell) -> None:
+def stop(tell: ProgressCallback) -> None:
     """Stop the local node and wait for it to exit. Raises HashellError."""
     settings = NodeSettings()
     pid = running_pid(settings)
@@ -149,7 +149,7 @@ def stop(tell: Tell) -> None:
             reason="unsupported-on-pacemaker",
         )
     if not pid:
-        _break_off_start()
+        _cancel_pending_start()
         note(tell, _UNCHANGED["stop"])
         return
     try:
@@ -172,7 +172,7 @@ def stop(tell: Tell) -> None:
     note(tell, "the cluster is stopped on this machine")
 
 
-def _break_off_start() -> None:
+def _cancel_pending_start() -> None:
     """Cancel a running or queued systemd start job, which outlives the command that requested it.
 
     Raises HashellError if the job cannot be cancelled.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ipaddress import ip_address
 
 from hashell.client.diagnostics import failed
-from hashell.deploy.sbd.settings import chosen_devices
+from hashell.deploy.sbd.settings import parse_devices
 from hashell.lightclass import dataclass, field
 
 TRANSPORTS = ("knet", "udpu")
@@ -42,7 +42,7 @@ class Options:
         """The name of a new cluster."""
         return self.name or "hacluster"
 
-    def give(self, name: str, value: str) -> None:
+    def set_option(self, name: str, value: str) -> None:
         """Set a field or a `section.key` entry; list fields are appended to. Raises HashellError."""
         section, _, key = name.partition(".")
         old = getattr(self, section)
@@ -70,7 +70,7 @@ class Options:
                 "add --qnetd-hostname HOST",
                 reason="missing-argument",
             )
-        _settle_device(self.device)
+        _finalize_device(self.device)
         if self.stage == "qdevice" and not self.device:
             raise failed(
                 "missing quorum server", "cluster init qdevice --qnetd-hostname HOST", reason="missing-argument"
@@ -85,7 +85,7 @@ class Options:
                 "specify a disk that all nodes share: cluster init sbd -s DEVICE",
                 reason="missing-argument",
             )
-        self.disks = list(chosen_devices(self.disks))
+        self.disks = list(parse_devices(self.disks))
         try:
             ip_address(self.admin or "::")
         except ValueError:
@@ -123,7 +123,7 @@ def _heuristics(commands: str, mode: str) -> dict[str, str]:
     return {"mode": mode or "sync", **found} if found else {}
 
 
-def _settle_device(device: dict[str, str]) -> None:
+def _finalize_device(device: dict[str, str]) -> None:
     """Fill in the defaults of the quorum device options. Raises HashellError if they are invalid."""
     if not device:
         return

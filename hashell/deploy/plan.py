@@ -1,6 +1,6 @@
 """Setup plans: ordered steps on hosts, with rollback on failure.
 
-Every setup operation returns a `Plan`. `Plan.lines` describes it, and `carry_out` executes it and reports progress.
+Every setup operation returns a `Plan`. `Plan.lines` describes it, and `execute_plan` executes it and reports progress.
 Changes to the node list are planned under the node list lock, because another change may have come first.
 """
 
@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import HostChanged
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell, mark_changed, note
+from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.lightclass import dataclass, field
@@ -25,11 +25,11 @@ class Step:
     """One step of a setup plan."""
 
     what: str  # description, naming the hosts; "" hides the step from the preview
-    do: Callable[[Tell], ExitCode | None]  #: raises HashellError when it fails
+    do: Callable[[ProgressCallback], ExitCode | None]  #: raises HashellError when it fails
     undo: Callable[[], object] | None = None  # rollback beyond restoring the Corosync files
     idempotent: bool = False  #: may find nothing to do, so it reports a change itself
 
-    def run(self, tell: Tell) -> ExitCode | None:
+    def run(self, tell: ProgressCallback) -> ExitCode | None:
         """Do the work and report the change."""
         code = self.do(tell)
         if self.what and not self.idempotent:
@@ -37,14 +37,14 @@ class Step:
         return code
 
 
-def remark(message: str) -> Step:
+def note_step(message: str) -> Step:
     """Return a step that only reports `message`."""
     return Step("", lambda tell: note(tell, message))
 
 
 @dataclass(frozen=True)
 class Plan:
-    """The steps of a setup operation, which can be previewed before `carry_out` executes them."""
+    """The steps of a setup operation, which can be previewed before `execute_plan` executes them."""
 
     machines: Sequence[Host]  # hosts whose Corosync files are restored if a step fails
     steps: Sequence[Step]  # rolled back together if one fails
@@ -56,7 +56,7 @@ class Plan:
     difference: Sequence[str] = ()  # diff of corosync.conf
 
     @property
-    def can_be_taken_back(self) -> bool:
+    def can_roll_back(self) -> bool:
         return bool(self.machines) or any(step.undo is not None for step in self.steps)
 
     def lines(self) -> list[str]:
@@ -65,7 +65,7 @@ class Plan:
         return [*filter(None, [self.title]), *(f"  {step.what}" for step in steps if step.what)]
 
 
-def carry_out(plan: Plan, tell: Tell) -> ExitCode:
+def execute_plan(plan: Plan, tell: ProgressCallback) -> ExitCode:
     """Execute a plan, rolling back on failure, and return the first non-OK exit code, or OK. Raises HashellError."""
     codes = [step.run(tell) for step in plan.preparations]
     before = Snapshot(plan.machines, plan.files)
@@ -80,12 +80,12 @@ def carry_out(plan: Plan, tell: Tell) -> ExitCode:
             tell(event)
 
     def roll_back() -> None:
-        before.put_back(tell, plan.new, *(step.undo for step in reversed(begun) if step.undo is not None))
+        before.restore(tell, plan.new, *(step.undo for step in reversed(begun) if step.undo is not None))
 
-    with all_or_nothing(tell, roll_back) if plan.can_be_taken_back else nullcontext():
+    with all_or_nothing(tell, roll_back) if plan.can_roll_back else nullcontext():
         for step in plan.steps:
             begun.append(step)
-            codes.append(step.run(hold_changes if plan.can_be_taken_back else tell))
+            codes.append(step.run(hold_changes if plan.can_roll_back else tell))
     if held:
         mark_changed(tell)
     if plan.endings:

@@ -8,27 +8,27 @@ from collections.abc import Sequence
 from functools import partial
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, own_of
+from hashell.client.hosts import Host, last_line, local_or_first
 from hashell.client.undo.record import FORGET
-from hashell.deploy.events import Tell, note, warn
-from hashell.deploy.lock import locked
-from hashell.deploy.machines.unit import RELEASE_UNITS, UNIT, elsewhere
-from hashell.deploy.plan import Plan, Step, carry_out
+from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.lock import lock_node_list
+from hashell.deploy.machines.unit import RELEASE_UNITS, UNIT, run_hashell_on
+from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import conffile
-from hashell.deploy.ring.check import checked, machines_of
-from hashell.deploy.ring.former import removal
-from hashell.deploy.running import Running
+from hashell.deploy.ring.check import hosts_in_conf, validate_conf
+from hashell.deploy.ring.former import detect_removal
+from hashell.deploy.running import LocalCluster
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
-from hashell.deploy.snapshot import BUNDLE_PATH, set_state_aside
-from hashell.deploy.witness import Witness, witness_among
+from hashell.deploy.snapshot import BUNDLE_PATH, archive_cib_directory
+from hashell.deploy.witness import PeerCib, fetch_peer_cib
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 
 _KEYS = "/root/.ssh/authorized_keys"
 # Prints "yes" if hashell is uninstalled and no cluster daemon is running. Only pgrep's exit code 1 means no match.
-_BARE = (
+_CHECK_UNINSTALLED = (
     "PATH=$PATH:/usr/local/bin; command -v hashell >/dev/null || "
     "{ pgrep '^(hashelld|corosync|pacemaker)' >/dev/null; [ $? != 1 ] || echo yes; }"
 )
@@ -51,27 +51,29 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
             reason="local-node-named",
         )
     # A removed host has a stale corosync.conf, which would overwrite that of the other nodes.
-    if not all(host.local for host in gone) and (removed := removal(hosts)) is not None:
+    if not all(host.local for host in gone) and (removed := detect_removal(hosts)) is not None:
         raise failed(removed.text(), removed.remedy(), reason="not-in-cluster")
 
 
-def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[str], *, force: bool) -> None:
+def remove(
+    tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], names: Sequence[str], *, force: bool
+) -> None:
     """Remove the nodes `names` from the cluster on `hosts`. Raises HashellError.
 
     force: also remove unreachable nodes, and skip the quorum check.
     """
-    with locked(tell, hosts):
+    with lock_node_list(tell, hosts):
         gone = [host for host in hosts if host.name in names]
         # Other nodes may have joined while we waited for the lock.
-        left = [host for host in machines_of(own_of(hosts).conf(), hosts) if host.name not in names]
-        absent = _check_reached(tell, running, gone, left, force=force)
+        left = [host for host in hosts_in_conf(local_or_first(hosts).conf(), hosts) if host.name not in names]
+        absent = _find_absent_hosts(tell, running, gone, left, force=force)
         if not force:
             _check_votes([host for host in gone if host not in absent], left)
-        carry_out(plan(running, gone, left, absent), tell)
+        execute_plan(plan(running, gone, left, absent), tell)
 
 
-def _check_reached(
-    tell: Tell, running: Running, gone: Sequence[Host], left: Sequence[Host], *, force: bool
+def _find_absent_hosts(
+    tell: ProgressCallback, running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], *, force: bool
 ) -> list[Host]:
     """Return the hosts in `gone` that are unreachable (requires `force`) or in another cluster. Raises HashellError."""
     for host in left:
@@ -79,10 +81,10 @@ def _check_reached(
     absent = []
     for host in gone:
         try:
-            if host.run(_BARE).stdout.strip() == b"yes":
+            if host.run(_CHECK_UNINSTALLED).stdout.strip() == b"yes":
                 raise failed(f"hashell is no longer installed on {host.name}", reason="not-installed")
         except HashellError as error:
-            _check_off(running, left, host.name, error.diagnostics[0].text())
+            _check_node_down(running, left, host.name, error.diagnostics[0].text())
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
@@ -101,9 +103,9 @@ def _check_reached(
 
 def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
     """Raise HashellError if the removal would cost quorum because some remaining nodes are stopped."""
-    stopped = [host.name for host in left if not _runs(host)]
+    stopped = [host.name for host in left if not _is_running_on(host)]
     voting, everybody = len(left) - len(stopped), len(left) + len(gone)
-    if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_runs, gone))):
+    if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_is_running_on, gone))):
         raise failed(
             f"the cluster would lose quorum and stop all resources, because {' '.join(stopped)} is stopped",
             f"first: cluster start {' '.join(stopped)}; or use -F",
@@ -111,26 +113,26 @@ def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
         )
 
 
-def _runs(host: Host) -> bool:
+def _is_running_on(host: Host) -> bool:
     """Return whether the cluster is running on `host`. A host without hashell is assumed to run Pacemaker."""
     try:
-        return elsewhere(host, "cluster status >/dev/null").returncode == 0
+        return run_hashell_on(host, "cluster status >/dev/null").returncode == 0
     except HashellError:
         return True
 
 
-def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) -> bool:
+def _has_left(tell: ProgressCallback, running: LocalCluster, host: Host, left: Sequence[Host]) -> bool:
     """Return whether `host` has moved to another cluster, and so must not be stopped. Raises HashellError."""
-    own = conffile.cluster_of(host) if left and not host.local else None
+    own = conffile.read_cluster_conf(host) if left and not host.local else None
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
     elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} of {' '.join(own.names())}"
-    _check_off(running, left, host.name, elsewhere_now)
+    _check_node_down(running, left, host.name, elsewhere_now)
     note(tell, f"{elsewhere_now}: nothing is stopped or deleted there")
     return True
 
 
-def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) -> None:
+def _check_node_down(running: LocalCluster, left: Sequence[Host], name: str, trouble: str) -> None:
     """Raise HashellError unless the cluster knows that node `name`, which cannot be stopped from here, is down.
 
     A deleted node is not fenced, so its resources would start elsewhere even if they are still active on it.
@@ -140,7 +142,7 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
     except HashellError:
         # This node is stopped or a voter, but the cluster may be running on the others.
         for host in left:
-            if not host.local and elsewhere(host, "node show >/dev/null").returncode == 0:
+            if not host.local and run_hashell_on(host, "node show >/dev/null").returncode == 0:
                 raise failed(
                     f"cannot determine from this host whether resources are still running on {name}: {trouble}",
                     f"run the removal on {host.name}",
@@ -161,9 +163,9 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
         )
 
 
-def _check_elsewhere(host: Host, left: CorosyncText) -> None:
+def _check_same_cluster(host: Host, left: CorosyncText) -> None:
     """Raise HashellError if `host` now belongs to another cluster."""
-    own = conffile.cluster_of(host)
+    own = conffile.read_cluster_conf(host)
     if own is not None and own.cluster != left.cluster:
         raise failed(
             f"{host.name} now belongs to cluster {own.cluster}",
@@ -172,47 +174,51 @@ def _check_elsewhere(host: Host, left: CorosyncText) -> None:
         )
 
 
-def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
+def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
     """Return the removal plan: stop the nodes and update the others (reversible), then delete files (irreversible).
 
     absent: hosts in `gone` on which nothing is run. Raises HashellError.
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
-    voters = CorosyncText(own_of(left).conf()).voters() if left else []
+    voters = CorosyncText(local_or_first(left).conf()).voters() if left else []
     # The host that coordinates the removal needs the CIB, which voters do not have.
     servers = [host for host in left if host.name not in voters]
-    witness = witness_among(servers)
-    manager = witness.host if witness is not None else own_of(servers or left) if left else None
-    checks = [Step("", partial(_check_taken_over, running, gone, servers, witness))] if servers else []
-    steps = [_stop(host) for host in there]
+    witness = fetch_peer_cib(servers)
+    manager = witness.host if witness is not None else local_or_first(servers or left) if left else None
+    checks = [Step("", partial(_check_resources_can_move, running, gone, servers, witness))] if servers else []
+    steps = [_stop_step(host) for host in there]
     if manager is not None:
         text = CorosyncEditor(manager.conf())
         for host in gone:
             if host.name in text.names():
                 text.remove_node(host.name)
             elif host in there:  # resuming an interrupted removal
-                _check_elsewhere(host, text)
-        new = checked(str(text), bundled=True)
+                _check_same_cluster(host, text)
+        new = validate_conf(str(text), bundled=True)
         read = partial(conffile.reload, manager)
         steps += [
-            conffile.writing(new, manager, left, [host.name for host in gone]),
+            conffile.write_step(new, manager, left, [host.name for host in gone]),
             Step(f"reload it on {manager.name}", lambda _: read(), read),
         ]
     for host in gone:
         # Voters have no node entry in the CIB.
-        forget = partial(_forget, None if host.name in voters else manager, host.name)
+        forget = partial(_delete_node, None if host.name in voters else manager, host.name)
         endings.append(Step(f"delete node {host.name} from the cluster", forget))
     if manager is not None:
-        endings += [Step("", partial(_tell_keys, manager, host.name)) for host in gone]
-    endings += [Step("", partial(_tell_what_stays, host, [each.name for each in left])) for host in there]
+        endings += [Step("", partial(_warn_about_ssh_key, manager, host.name)) for host in gone]
+    endings += [Step("", partial(_warn_about_leftovers, host, [each.name for each in left])) for host in there]
     if manager is not None and manager.local:
-        endings.append(Step("", lambda _: applying.adjust(running, left, [host.name for host in there])))
+        endings.append(Step("", lambda _: applying.adjust_to_node_count(running, left, [host.name for host in there])))
     return Plan(left, steps, f"remove {', '.join(host.name for host in gone)} from the cluster:", checks, endings)
 
 
-def _check_taken_over(
-    running: Running, gone: Sequence[Host], servers: Sequence[Host], witness: Witness | None, _tell: Tell
+def _check_resources_can_move(
+    running: LocalCluster,
+    gone: Sequence[Host],
+    servers: Sequence[Host],
+    witness: PeerCib | None,
+    _tell: ProgressCallback,
 ) -> None:
     """Raise HashellError if no remaining full node responds, or if resources would stay active on a removed node."""
     if witness is None:
@@ -226,23 +232,23 @@ def _check_taken_over(
         running.check_leaves_nothing(witness.cib, host.name)
 
 
-def _stop(host: Host) -> Step:
+def _stop_step(host: Host) -> Step:
     """Return the step that stops a node. Its rollback restarts the node if it was running."""
 
-    def do(_tell: Tell) -> None:
-        if elsewhere(host, "-y cluster stop || ! hashell cluster status >/dev/null").returncode:
+    def do(_tell: ProgressCallback) -> None:
+        if run_hashell_on(host, "-y cluster stop || ! hashell cluster status >/dev/null").returncode:
             raise failed(
                 f"{host.name}: cannot stop the cluster",
                 f"check on that node: cluster status, {host.settings.log_dir}",
                 reason="service-stop-failed",
             )
 
-    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if _runs(host) else None)
+    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if _is_running_on(host) else None)
 
 
 def _start_again(host: Host) -> None:
     """Restart a node that may still be stopping. Raises HashellError."""
-    result = elsewhere(host, "-y cluster stop && hashell cluster start")
+    result = run_hashell_on(host, "-y cluster stop && hashell cluster start")
     if result.returncode:
         raise failed(
             f"{host.name} was stopped and failed to restart: {last_line(result.stderr)}",
@@ -251,16 +257,16 @@ def _start_again(host: Host) -> None:
         )
 
 
-def _forget(manager: Host | None, name: str, tell: Tell) -> None:
+def _delete_node(manager: Host | None, name: str, tell: ProgressCallback) -> None:
     """Delete a stopped node and its node-specific configuration from the CIB and the daemons' caches."""
     deadline = time.monotonic() + _FORGET_SECONDS
     while manager is not None:
-        result = elsewhere(manager, f"-F node delete {shlex.quote(name)} --all")
+        result = run_hashell_on(manager, f"-F node delete {shlex.quote(name)} --all")
         if result.returncode == 0:
             _relay((result.stdout + result.stderr).decode("utf-8", "replace").splitlines(), tell)
             break
         unknown = f"node show >/dev/null && ! hashell node show {shlex.quote(name)} >/dev/null"
-        if elsewhere(manager, unknown).returncode == 0:
+        if run_hashell_on(manager, unknown).returncode == 0:
             break  # it never joined, or was already deleted
         if time.monotonic() > deadline:
             raise failed(
@@ -272,7 +278,7 @@ def _forget(manager: Host | None, name: str, tell: Tell) -> None:
     note(tell, f"{name} was removed from the cluster")
 
 
-def _relay(said: Sequence[str], tell: Tell) -> None:
+def _relay(said: Sequence[str], tell: ProgressCallback) -> None:
     """Forward the notes and warnings in the output of `node delete`."""
     for line in said:
         kind, _, text = line.partition(": ")
@@ -282,14 +288,14 @@ def _relay(said: Sequence[str], tell: Tell) -> None:
             warn(tell, text)
 
 
-def _tell_keys(manager: Host, name: str, tell: Tell) -> None:
+def _warn_about_ssh_key(manager: Host, name: str, tell: ProgressCallback) -> None:
     """Warn if the removed node's root ssh key is still authorized. It is kept because it may still be in use."""
     if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {_KEYS}").returncode == 0:
         forget = f"sed -i '/ root@{name}$/d' {_KEYS}"
         warn(tell, f"root@{name} still has ssh access to the remaining nodes", f'cluster run "{forget}"')
 
 
-def _tell_what_stays(host: Host, others: Sequence[str], tell: Tell) -> None:
+def _warn_about_leftovers(host: Host, others: Sequence[str], tell: ProgressCallback) -> None:
     """Warn about old CIBs and authorized ssh keys left on a removed host.
 
     The CIBs are kept in case the wrong node was removed, but may contain passwords. The keys are listed last, because
@@ -299,21 +305,21 @@ def _tell_what_stays(host: Host, others: Sequence[str], tell: Tell) -> None:
     stays = " ".join(f"{state}/{name}" for name in ("cib-*", "pengine", "migration"))
     if host.run(f"ls -d {stays} 2>/dev/null | grep -q .").returncode == 0:
         message = f"{host.name} still has old configurations, which may contain passwords"
-        warn(tell, message, _there(host, f"rm -rf {stays}"))
+        warn(tell, message, _command_for_host(host, f"rm -rf {stays}"))
     root = f" root@({'|'.join(others)})$"
     if others and host.run(f"grep -qE {shlex.quote(root)} {_KEYS}").returncode == 0:
         forget = f"sed -i -E '/{root}/d' {_KEYS}"
-        warn(tell, f"root on {' '.join(others)} still has ssh access to {host.name}", _there(host, forget))
+        warn(tell, f"root on {' '.join(others)} still has ssh access to {host.name}", _command_for_host(host, forget))
 
 
-def _there(host: Host, command: str) -> str:
+def _command_for_host(host: Host, command: str) -> str:
     return command if host.local else f'ssh {host.name} "{command}"'
 
 
-def _delete_files(host: Host, _tell: Tell) -> None:
+def _delete_files(host: Host, _tell: ProgressCallback) -> None:
     settings = host.settings
-    set_state_aside(host)
-    if sbdmachine.files_of(host).enabled:
+    archive_cib_directory(host)
+    if sbdmachine.read_config(host).enabled:
         sbdmachine.uninstall(host)
     files = " ".join(shlex.quote(str(path)) for path in (settings.corosync_conf, settings.authkey, BUNDLE_PATH))
     host.run(FORGET)  # it contains passwords

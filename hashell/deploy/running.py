@@ -14,7 +14,7 @@ from hashell.model.commandcodes import ExitCode
 T = TypeVar("T")
 
 
-class Running(Protocol):
+class LocalCluster(Protocol):
     """Access to the cluster running on this host. Every method may raise HashellError."""
 
     def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
@@ -42,11 +42,11 @@ class Running(Protocol):
         """Return whether the cluster is running with no active resources."""
 
 
-def configuration(running: Running) -> Configuration:
+def configuration(running: LocalCluster) -> Configuration:
     """Fetch the cluster's current configuration. Raises HashellError."""
     return Configuration(running.ask(lambda cluster: cluster.cib()))
 
 
-def cluster_property(running: Running, name: str) -> str | None:
+def cluster_property(running: LocalCluster, name: str) -> str | None:
     """Return the value of a cluster property. Raises HashellError."""
     return configuration(running).query.options().get(name)

@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, mark_changed, note, warn
+from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
 from hashell.deploy.machines.unit import NODE_SECONDS, RELEASE_UNITS, UNIT
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
@@ -27,14 +27,14 @@ def _stamp() -> str:
     return time.strftime("%Y%m%d-%H%M%S")
 
 
-def keep(path: Path) -> None:
+def back_up_file(path: Path) -> None:
     """Make a timestamped backup of `path`, if it exists."""
     if path.exists():
         old = path.read_bytes()
         write_atomically(path.with_name(f"{path.name}.{_stamp()}"), old, mode=0o600)
 
 
-def set_state_aside(host: Host) -> None:
+def archive_cib_directory(host: Host) -> None:
     """Rename a former cluster's CIB directory, because its CIB could be newer than the joined cluster's and win."""
     cib = shlex.quote(str(host.settings.cib_dir))
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
@@ -54,14 +54,14 @@ class Snapshot:
         self._hosts = hosts
         self._further = further or {}
         self._files = {host.name: [(path, _read(host, path)) for path in self._modes(host)] for host in hosts}
-        self._states = {host.name: _states(host) for host in hosts}
-        self._at_boot = {host.name: _at_boot(host) for host in hosts}
+        self._states = {host.name: _cib_directories(host) for host in hosts}
+        self._at_boot = {host.name: _enabled_units(host) for host in hosts}
 
     def _modes(self, host: Host) -> dict[Path, int]:
         ring = {host.settings.corosync_conf: 0o644, host.settings.authkey: 0o400, BUNDLE_PATH: 0o600}
         return {**ring, **self._further}
 
-    def put_back(self, tell: Tell, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
+    def restore(self, tell: ProgressCallback, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
         """Restore the recorded state, then run the `further` rollback actions. Failures are reported as warnings.
 
         stopped: hosts that ran no node before; their nodes are stopped first.
@@ -76,7 +76,7 @@ class Snapshot:
 
         for host in self._hosts:
             if host in stopped:
-                attempt(partial(_end, host))
+                attempt(partial(_stop_node, host))
             attempt(partial(self._restore, host, ended=host in stopped))
         for work in further:
             attempt(work)
@@ -99,11 +99,11 @@ class Snapshot:
                 host.write(path, data, self._modes(host)[path])
         if ended and (host.settings.corosync_conf, None) in self._files[host.name]:
             host.run(f"{RELEASE_UNITS}; systemctl daemon-reload")
-        now, before = _at_boot(host), self._at_boot[host.name]
+        now, before = _enabled_units(host), self._at_boot[host.name]
         for verb, units in (("disable", now - before), ("enable", before - now)):
             if units:
                 host.run(f"systemctl {verb} --quiet {' '.join(sorted(units))}")
-        new = [name for name in _states(host) if name not in self._states[host.name]]
+        new = [name for name in _cib_directories(host) if name not in self._states[host.name]]
         cib = str(host.settings.cib_dir)
         if ended and new:  # either the renamed old CIB directory or that of the new cluster
             host.run(f"rm -rf -- {shlex.quote(cib)}")
@@ -111,7 +111,7 @@ class Snapshot:
             host.run(f"mv -- {shlex.quote(new[-1])} {shlex.quote(cib)}")
 
 
-def _end(host: Host) -> None:
+def _stop_node(host: Host) -> None:
     """Stop a host's node, even if it is still starting. Raises HashellError if it may still be running."""
     program = shlex.join(python_command("hashell.cli")) if host.local else "hashell"
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
@@ -123,7 +123,7 @@ def _end(host: Host) -> None:
         )
 
 
-def _at_boot(host: Host) -> set[str]:
+def _enabled_units(host: Host) -> set[str]:
     """Return the cluster units that are enabled at boot."""
     found = host.run(
         f"for one in {UNIT} pacemaker.service corosync.service; do "
@@ -138,7 +138,7 @@ def _read(host: Host, path: Path) -> bytes | None:
     return None if result.returncode else result.stdout
 
 
-def _states(host: Host) -> list[str]:
+def _cib_directories(host: Host) -> list[str]:
     """Return the CIB directory, if any, followed by those of former clusters, oldest first."""
     cib = shlex.quote(str(host.settings.cib_dir))
     found = host.run(f"ls -d -- {cib} {cib}-* 2>/dev/null")

@@ -6,51 +6,53 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, other_host, own_cluster, this_host, this_machine
+from hashell.client.hosts import Host, local_hostname, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import creating
-from hashell.deploy.events import Tell, mark_changed, note
+from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.deploy.machines import sshkeys
-from hashell.deploy.machines.addresses import check_free
+from hashell.deploy.machines.addresses import check_address_free
 from hashell.deploy.machines.unit import is_firewall_open, open_firewall
-from hashell.deploy.node import runs
+from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
-from hashell.deploy.plan import Plan, Step, remark
-from hashell.deploy.ring.conffile import cluster_of
-from hashell.deploy.running import Running, configuration
+from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.running import LocalCluster, configuration
 from hashell.settings import NodeSettings
 
 
-def ssh_of_new(options: Options) -> Plan:
+def plan_init_ssh(options: Options) -> Plan:
     """Return the plan that sets up passwordless ssh between the hosts of a new cluster."""
-    hosts = list(map(other_host, options.hosts))
-    return _ssh(options, hosts, lambda: [host.name for host in hosts], own_keys=True)
+    hosts = list(map(parse_ssh_host, options.hosts))
+    return _plan_ssh(options, hosts, lambda: [host.name for host in hosts], own_keys=True)
 
 
-def ssh_of_joining(options: Options, *, own_keys: bool) -> Plan:
+def plan_join_ssh(options: Options, *, own_keys: bool) -> Plan:
     """Return the plan that sets up passwordless ssh between this host and the cluster it will join."""
-    contact = other_host(options.contact)
+    contact = parse_ssh_host(options.contact)
 
     def nodes() -> list[str]:
-        text = cluster_of(contact)
+        text = read_cluster_conf(contact)
         # If the contact has no cluster yet, use only the contact.
-        return [name for name in text.names() if name != this_machine()] if text is not None else [contact.name]
+        return [name for name in text.names() if name != local_hostname()] if text is not None else [contact.name]
 
-    return _ssh(options, [contact], nodes, own_keys=own_keys)
+    return _plan_ssh(options, [contact], nodes, own_keys=own_keys)
 
 
-def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[str]], *, own_keys: bool) -> Plan:
+def _plan_ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[str]], *, own_keys: bool) -> Plan:
     """Return an ssh setup plan. `names` lists all other hosts and is called once `hosts` are reachable."""
 
-    def exchange(tell: Tell) -> None:
-        sshkeys.exchange(tell, [this_machine(), *names()], hosts[0], hosts)
+    def exchange(tell: ProgressCallback) -> None:
+        sshkeys.exchange(tell, [local_hostname(), *names()], hosts[0], hosts)
 
     keys = Step(
-        "create a local ssh key for root", lambda tell: sshkeys.own_keys(tell, agent=options.agent), idempotent=True
+        "create a local ssh key for root",
+        lambda tell: sshkeys.ensure_local_key(tell, agent=options.agent),
+        idempotent=True,
     )
     ways = [
         Step(
             f"set up passwordless ssh to {host.name}",
-            partial(_open_way, host, terminal=options.terminal),
+            partial(_ensure_login, host, terminal=options.terminal),
             idempotent=True,
         )
         for host in hosts
@@ -59,26 +61,26 @@ def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[s
     return Plan([], [*([keys] if own_keys else []), *ways, *([between] if hosts else [])])
 
 
-def _open_way(host: Host, tell: Tell, *, terminal: bool) -> None:
+def _ensure_login(host: Host, tell: ProgressCallback, *, terminal: bool) -> None:
     sshkeys.ensure_login(tell, host, terminal=terminal)
 
 
-def first_start(running: Running, options: Options) -> Plan:
+def plan_first_start(running: LocalCluster, options: Options) -> Plan:
     """Return the plan that starts the local node for the first time. Raises HashellError if it is not configured."""
     settings = NodeSettings()
-    own = own_cluster(settings)
+    own = read_local_conf(settings)
     if own is None:
         raise failed(
             f"{settings.corosync_conf} does not define a cluster yet",
             "cluster init corosync writes it; `cluster init` does everything that is needed",
             reason="not-in-cluster",
         )
-    if runs(settings):
-        return Plan([], [remark(f"cluster {own.cluster} is already running on this host")])
+    if is_cluster_running(settings):
+        return Plan([], [note_step(f"cluster {own.cluster} is already running on this host")])
     return Plan([], [Step("start the cluster here", partial(creating.first_start, running, options))])
 
 
-def address(running: Running, options: Options) -> Plan:
+def plan_admin_ip(running: LocalCluster, options: Options) -> Plan:
     """Return the plan that adds the administration virtual IP, `admin-ip`. Raises HashellError."""
     if configuration(running).find("admin-ip") is not None:
         raise failed(
@@ -86,23 +88,23 @@ def address(running: Running, options: Options) -> Plan:
             f"to change it: resource param admin-ip set ip {options.admin}",
             reason="already-configured",
         )
-    own = own_cluster(NodeSettings())
+    own = read_local_conf(NodeSettings())
     links = own.links().values() if own is not None else []
-    check_free(options.admin, {name: address for of_link in links for name, address in of_link.items()})
-    statement = creating.admin_address(options.admin)
+    check_address_free(options.admin, {name: address for of_link in links for name, address in of_link.items()})
+    statement = creating.admin_ip_statement(options.admin)
     return Plan(
         [],
         [
             Step("define the resource admin-ip", lambda _: running.configure(statement)),
-            remark(f"the cluster has the address {options.admin}: resource admin-ip"),
+            note_step(f"the cluster has the address {options.admin}: resource admin-ip"),
         ],
     )
 
 
-def firewall() -> Plan:
+def plan_firewall() -> Plan:
     """Return the plan that opens the cluster's ports in firewalld, if it is running."""
 
-    def do(tell: Tell) -> None:
+    def do(tell: ProgressCallback) -> None:
         was_open = is_firewall_open(this_host())
         opened = open_firewall(this_host())
         if opened and not was_open:

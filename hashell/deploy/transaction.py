@@ -8,19 +8,19 @@ from contextlib import contextmanager, suppress
 from types import FrameType
 from typing import Any
 
-from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.model.diagnostics import HashellError
 
 # Terminating signals: Ctrl-C, Ctrl-\, terminal hangup and kill.
-_ENDING = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM)
+_TERMINATING_SIGNALS = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM)
 
 
-def _ignore() -> Mapping[signal.Signals, Any]:
+def _ignore_signals() -> Mapping[signal.Signals, Any]:
     """Ignore terminating signals and Ctrl-Z in this process and its children; return the previous handlers."""
-    return {number: signal.signal(number, signal.SIG_IGN) for number in (*_ENDING, signal.SIGTSTP)}
+    return {number: signal.signal(number, signal.SIG_IGN) for number in (*_TERMINATING_SIGNALS, signal.SIGTSTP)}
 
 
-def _heed(former: Mapping[signal.Signals, Any]) -> None:
+def _restore_handlers(former: Mapping[signal.Signals, Any]) -> None:
     for number, handler in former.items():
         signal.signal(number, signal.SIG_DFL if handler is None else handler)
 
@@ -28,15 +28,15 @@ def _heed(former: Mapping[signal.Signals, Any]) -> None:
 @contextmanager
 def uninterrupted() -> Iterator[None]:
     """Ignore terminating signals during a short block that cannot be rolled back."""
-    former = _ignore()
+    former = _ignore_signals()
     try:
         yield
     finally:
-        _heed(former)
+        _restore_handlers(former)
 
 
 @contextmanager
-def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None]:
+def all_or_nothing(tell: ProgressCallback, take_back: Callable[[], object]) -> Iterator[None]:
     """Call `take_back` if an exception or signal interrupts the block, then propagate the interruption.
 
     The first signal raises KeyboardInterrupt; the rollback cannot be interrupted. Ctrl-Z is always ignored, because
@@ -48,11 +48,11 @@ def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None
     def hear(number: int, _frame: FrameType | None) -> None:
         heard.append(number)
         if not over:
-            _ignore()
+            _ignore_signals()
             raise KeyboardInterrupt
 
-    former = _ignore()
-    for number in _ENDING:
+    former = _ignore_signals()
+    for number in _TERMINATING_SIGNALS:
         if former[number] is not signal.SIG_IGN:
             signal.signal(number, hear)
     try:
@@ -60,22 +60,22 @@ def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None
             yield
             over = True
         except BaseException:
-            _ignore()  # a signal that comes just before this is caught below
+            _ignore_signals()  # a signal that comes just before this is caught below
             raise
     except BaseException as error:
         with suppress(HashellError, OSError):  # the terminal may be gone
             if isinstance(error, KeyboardInterrupt):
                 note(tell, "interrupted: rolling back, please wait")
-        _tell_fault(tell, take_back)
+        _roll_back(tell, take_back)
         raise
     finally:
-        _heed(former)
+        _restore_handlers(former)
         # Deliver the deferred signal, unless it was a SIGINT that is already propagating as KeyboardInterrupt.
         if heard and (over or heard[0] != signal.SIGINT):
             signal.raise_signal(heard[0])
 
 
-def _tell_fault(tell: Tell, take_back: Callable[[], object]) -> None:
+def _roll_back(tell: ProgressCallback, take_back: Callable[[], object]) -> None:
     """Run the rollback, reporting its failure as a warning so that it does not mask the original error."""
     try:
         take_back()

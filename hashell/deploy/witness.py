@@ -8,27 +8,27 @@ from contextlib import suppress
 from lxml import etree
 
 from hashell.client.hosts import Host
-from hashell.deploy.machines.unit import elsewhere
+from hashell.deploy.machines.unit import run_hashell_on
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
 
 
 @dataclass(frozen=True)
-class Witness:
+class PeerCib:
     """A running node and its CIB."""
 
     host: Host
     cib: etree._Element
 
 
-def witness_among(hosts: Iterable[Host]) -> Witness | None:
+def fetch_peer_cib(hosts: Iterable[Host]) -> PeerCib | None:
     """Return the live CIB of the first host that responds, trying the local host first, or None."""
     for host in sorted(hosts, key=lambda host: not host.local):
         with suppress(HashellError, etree.XMLSyntaxError, ValueError):
             # Ask for the status first: unlike the configuration, it is available only on a running node.
-            status = parse(elsewhere(host, "cibstatus show").stdout)
-            cib = parse(elsewhere(host, "configure show xml").stdout)
+            status = parse(run_hashell_on(host, "cibstatus show").stdout)
+            cib = parse(run_hashell_on(host, "configure show xml").stdout)
             cib.append(status)
-            return Witness(host, cib)
+            return PeerCib(host, cib)
     return None

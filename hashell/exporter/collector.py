@@ -21,7 +21,7 @@ from hashell.status.listing.display import Display
 from hashell.status.ring.collect import read_ring
 
 # Timeout in seconds for each source, which bounds the duration of a scrape.
-PATIENCE = 5.0
+COLLECTOR_TIMEOUT = 5.0
 _DISPLAY = Display(bans=True)
 
 _Reader = Callable[[], Coroutine[Any, Any, Iterable[GaugeMetricFamily]]]
@@ -77,7 +77,7 @@ class ClusterCollector:
 
 def _attempt(read: _Reader) -> list[GaugeMetricFamily]:
     async def limited() -> list[GaugeMetricFamily]:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(COLLECTOR_TIMEOUT):
             return list(await read())
 
     try:

@@ -14,7 +14,7 @@ from hashell.model.scores import score
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
-from hashell.status.metrics import Metrics, metrics_of
+from hashell.status.metrics import Metrics, collect_metrics
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -27,7 +27,7 @@ PREFIX = "ha_cluster_"
 
 def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     """Yield the metrics for nodes, resources, attributes, constraints, problems and notices."""
-    found = metrics_of(facts.ws)
+    found = collect_metrics(facts.ws)
     yield _nodes(found)
     yield _attributes(found)
     yield _resources(found)
@@ -46,15 +46,15 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
         moment = 0.0
     yield _plain("pacemaker_config_last_change", "When the configuration was last changed, epoch seconds", moment)
     board = facts.board()
-    yield _told("problems", "Number of problems that `hashell status` reports", problems_of(board))
-    yield _told(
+    yield _count_by_kind("problems", "Number of problems that `hashell status` reports", problems_of(board))
+    yield _count_by_kind(
         "notices",
         "Number of notices that `hashell status` reports, such as disabled resources and configuration warnings",
         notices_of(board),
     )
 
 
-def _told(name: str, text: str, findings: Sequence[Problem]) -> GaugeMetricFamily:
+def _count_by_kind(name: str, text: str, findings: Sequence[Problem]) -> GaugeMetricFamily:
     family = GaugeMetricFamily(PREFIX + name, text, labels=["kind"])
     counts = Counter(each.kind for each in findings)
     for kind in ("cluster", "node", "resource", "constraint"):

@@ -11,14 +11,14 @@ from hashell.grammar.terminals import (
     SEP,
     Mark,
     Parser,
-    described,
     description,
     fail,
     id_words,
     identifier,
     mark,
+    require_end,
     split_marks,
-    whole,
+    with_description,
     word,
 )
 from hashell.grammar.tree import Elem
@@ -125,11 +125,11 @@ def _permission_parser() -> Parser:
 def role() -> Parser:
     def action(tokens: Any) -> Elem:
         marks, elements = split_marks(tokens)
-        return Elem("acl_role", described(marks, id=marks["name"]), elements)
+        return Elem("acl_role", with_description(marks, id=marks["name"]), elements)
 
     name = mark("name", identifier("the id of the role"))
     body = name - (pp.Opt(description()) + pp.ZeroOrMore(_permission_parser()))
-    return whole(body.set_parse_action(action), "read, write or deny")
+    return require_end(body.set_parse_action(action), "read, write or deny")
 
 
 def user() -> Parser:
@@ -141,4 +141,4 @@ def user() -> Parser:
         return Elem("acl_user", {"id": marks["name"]}, elements)
 
     body = mark("name", identifier("the user's name")) - pp.OneOrMore(by_role | _permission_parser())
-    return whole(body.set_parse_action(action), "role:ID")
+    return require_end(body.set_parse_action(action), "role:ID")

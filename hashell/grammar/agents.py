@@ -16,7 +16,7 @@ _FENCE_ONLY = frozenset({
 _FENCE_PATTERN = re.compile(r"pcmk_\w+_(action|timeout|retries)\Z")
 
 
-def is_for_the_fencer(name: str) -> bool:
+def is_fencer_parameter(name: str) -> bool:
     """Return whether the fencer handles this parameter itself, which makes it valid for every fence agent."""
     return name in _FENCE_ONLY or _FENCE_PATTERN.match(name) is not None
 
@@ -117,10 +117,10 @@ class NoAgents:
         return ""
 
 
-def nearest(standard: str, agent: str, names: Iterable[str]) -> str:
+def find_similar_agent(standard: str, agent: str, names: Iterable[str]) -> str:
     """Return the full name in `names` that has this class and is most similar to `agent`, or "" if none is close."""
     own = {name.rpartition(":")[2].lower(): name for name in names if name.startswith(f"{standard}:")}
-    return own.get(misspelt.nearest(agent.lower(), own, 0.75), "")
+    return own.get(misspelt.closest_match(agent.lower(), own, 0.75), "")
 
 
 # Debian package that contains the agents of each class and provider.
@@ -164,7 +164,7 @@ def agent_attributes(spec: str) -> dict[str, str]:
     return {"class": "ocf", "provider": "", "type": spec}
 
 
-def named_agent(agents: AgentDirectory, name: str) -> tuple[str, str, str]:
+def resolve_agent_name(agents: AgentDirectory, name: str) -> tuple[str, str, str]:
     """Return (class, provider, type) for an agent name that may omit the class and provider."""
     found = agent_attributes(name)
     kind, provider = found["type"], found.get("provider", "")

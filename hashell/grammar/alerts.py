@@ -11,13 +11,13 @@ from hashell.grammar.terminals import (
     SEP,
     Parser,
     anything,
-    described,
     description,
     identifier,
     keyword,
     mark,
+    require_end,
     split_marks,
-    whole,
+    with_description,
     word,
 )
 from hashell.grammar.tree import Elem
@@ -39,7 +39,7 @@ def _select() -> Parser:
 
 def _recipient(tokens: Any) -> Elem:
     marks, elements = split_marks(tokens)
-    return Elem("recipient", described(marks, value=marks["value"]), elements)
+    return Elem("recipient", with_description(marks, value=marks["value"]), elements)
 
 
 def alert() -> Parser:
@@ -53,7 +53,7 @@ def alert() -> Parser:
         marks, elements = split_marks(tokens)
         for number, element in enumerate((e for e in elements if e.tag == "recipient"), 1):
             element.attrs = {"id": f"{marks['name']}-recipient-{number}", **element.attrs}
-        return Elem("alert", described(marks, id=marks["name"], path=marks["path"]), elements)
+        return Elem("alert", with_description(marks, id=marks["name"], path=marks["path"]), elements)
 
     name = mark("name", identifier("the id of the alert"))
     body = (
@@ -62,4 +62,4 @@ def alert() -> Parser:
         + pp.Opt(description())
         + pp.ZeroOrMore(_select() | sets | recipient)
     )
-    return whole(body.set_parse_action(action), "attributes, meta, select or to")
+    return require_end(body.set_parse_action(action), "attributes, meta, select or to")

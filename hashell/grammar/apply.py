@@ -16,10 +16,10 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import BrokenReference, CheckWarning, DuplicateObject, UnusableMember
 from hashell.grammar.edit.operations import add_monitor
-from hashell.grammar.edit.references import merge_references, refer_to
+from hashell.grammar.edit.references import merge_references, replace_references
 from hashell.grammar.ids import assign
 from hashell.grammar.legacy import convert_legacy
-from hashell.grammar.omitted import add_clone_defaults, complete, name_parameters, statement_fault
+from hashell.grammar.omitted import add_clone_defaults, fill_defaults, normalize_parameter_names, statement_error
 from hashell.grammar.tree import (
     CHILD_REF,
     CONSTRAINTS,
@@ -38,7 +38,7 @@ from hashell.grammar.tree import (
 from hashell.model.clusteroptions import newer_name
 from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
-from hashell.model.featureset import RENAMED, knows
+from hashell.model.featureset import RENAMED, is_feature_set_at_least
 from hashell.model.nodekinds import NodeKind
 
 Element = etree._Element
@@ -112,9 +112,9 @@ class _Applier:
                 self.store.reserve(statement.id)
         if self.mode is not Mode.CREATE:
             self._release_members(ordered)
-        self._resolve_references([self._one(statement) for statement in ordered])
+        self._resolve_references([self._apply_statement(statement) for statement in ordered])
 
-    def _unusable(self, statement: Statement, message: str, hint: str) -> HashellError:
+    def _member_error(self, statement: Statement, message: str, hint: str) -> HashellError:
         word = next((w for w in statement.words[2:] if w.text in message.split()), None)
         return HashellError(
             UnusableMember(
@@ -127,14 +127,14 @@ class _Applier:
             )
         )
 
-    def _one(self, statement: Statement) -> Element:
+    def _apply_statement(self, statement: Statement) -> Element:
         if statement.keyword == "monitor":
             return self._monitor(statement)
         element = statement.element  # convert_legacy made a copy
         for number, comment in enumerate(statement.comments if self.mode is not Mode.CREATE else []):
             if statement.keyword not in PROPERTY_LIKE:
                 element.insert(number, etree.Comment(comment_text(comment)))
-        complete(self.config, statement, element, typed=self.mode is Mode.CREATE)
+        fill_defaults(self.config, statement, element, typed=self.mode is Mode.CREATE)
         if statement.keyword == "node":
             return self._node(statement, element)
         if statement.keyword in PROPERTY_LIKE:
@@ -149,7 +149,7 @@ class _Applier:
         try:
             add_monitor(self.config, target, wanted.get("interval", ""), wanted.get("timeout", ""), self.store)
         except HashellError as error:
-            raise statement_fault(statement, error.diagnostics[0].text(), error.diagnostics[0].remedy()) from None
+            raise statement_error(statement, error.diagnostics[0].text(), error.diagnostics[0].remedy()) from None
         return self.config.get(target.partition(":")[0])
 
     # -- nodes and sets ------------------------------------------------------------------------------------
@@ -157,7 +157,7 @@ class _Applier:
     def _node(self, statement: Statement, element: Element) -> Element:
         old = self.config.find_node(element.get("uname", ""), element.get("id", ""))
         if old is not None and element.get("id") and old.get("id") != element.get("id"):
-            raise statement_fault(
+            raise statement_error(
                 statement,
                 f"node {element.get('uname')} has the id {old.get('id')}",
                 f"write node {old.get('id')}: {element.get('uname')}",
@@ -212,7 +212,9 @@ class _Applier:
     def _property(self, statement: Statement, element: Element) -> Element:
         section = self.config.section(SECTIONS[statement.keyword][1])
         existing = [e for e in section if e.tag == element.tag]
-        if statement.keyword == "property" and knows(self.config.root.get("crm_feature_set", ""), RENAMED):
+        if statement.keyword == "property" and is_feature_set_at_least(
+            self.config.root.get("crm_feature_set", ""), RENAMED
+        ):
             for pair in element.findall("nvpair"):
                 pair.set("name", newer_name(pair.get("name", "")))
         ident = element.get("id")
@@ -282,14 +284,14 @@ class _Applier:
         old = self.config.find(ident) if ident in self.store else None
         if old is not None and old.tag == "node":
             old = None
-        if old is None or not self._may_become(old, statement.keyword):
+        if old is None or not self._is_replaceable(old, statement.keyword):
             self._claim(statement, ident)
             old = None
         elif self.mode is Mode.CREATE:
             self._claim(statement, ident)
         self._check_targets(statement, element)
         assign(element, self.store, old)
-        name_parameters(self.config, element)
+        normalize_parameter_names(self.config, element)
         if statement.keyword in ("group", "clone", "ms", "bundle"):
             self._take_members(statement, element, old)
         if old is not None:
@@ -304,7 +306,7 @@ class _Applier:
             add_clone_defaults(self.config, element, self.store)
         return element
 
-    def _may_become(self, old: Element, keyword: str) -> bool:
+    def _is_replaceable(self, old: Element, keyword: str) -> bool:
         """Return whether a `keyword` statement may replace `old`: same type, or a compatible one in its section."""
         if keyword_of(old) == keyword:
             return True
@@ -336,14 +338,14 @@ class _Applier:
             name = ref.get("id", "")
             child = self.config.find(name)
             if child is None or child.tag == "node":
-                raise self._unusable(
+                raise self._member_error(
                     statement,
                     f"{element.get('id')} refers to missing object {name}",
                     "define the resource first, or in the same file",
                 )
             allowed = ("primitive",) if element.tag in ("group", "bundle") else ("primitive", "group")
             if child.tag not in allowed:
-                raise self._unusable(
+                raise self._member_error(
                     statement,
                     f"a {element.tag} may contain only {' and '.join(allowed)} resources; "
                     f"{name} is a {keyword_of(child)}",
@@ -351,7 +353,7 @@ class _Applier:
                 )
             holder = self.config.container_of(child)
             if holder is not None and holder is not old:
-                raise statement_fault(
+                raise statement_error(
                     statement,
                     f"cannot create {element.tag}:{element.get('id')}: child "
                     f"{child.tag}:{name} is already in {holder.tag}:{holder.get('id')}",
@@ -370,7 +372,7 @@ class _Applier:
             if not isinstance(constraint.tag, str):
                 continue
             what = f"{keyword_of(constraint)}:{constraint.get('id')}"
-            redirected = [member for member in members if refer_to(constraint, member, name)]
+            redirected = [member for member in members if replace_references(constraint, member, name)]
             for member in redirected:
                 self.config.note(f"modified {what} from {member} to {name}")
             if redirected and not merge_references(constraint, name):
@@ -403,7 +405,7 @@ class _Applier:
                         )
                     )
                     continue
-                raise statement_fault(
+                raise statement_error(
                     statement,
                     f"constraint {element.get('id')} references a resource {name} which doesn't exist",
                     "define the resource first, or in the same file",
@@ -425,7 +427,7 @@ class _Applier:
                     continue
                 owner = self.config.find(ref)
                 inner = [e for e in owner.iter(tag) if e.get("id")] if owner is not None else []
-                if not inner and self._revived(tag, ref):
+                if not inner and self._restore_set_id(tag, ref):
                     continue
                 if not inner:
                     raise HashellError(BrokenReference(owner=object_id(top), name=ref))
@@ -433,7 +435,7 @@ class _Applier:
                     self.config.note(f"{ref} contains more than one {tag}, using the first")
                 element.set("id-ref", inner[0].get("id", ""))
 
-    def _revived(self, tag: str, ref: str) -> bool:
+    def _restore_set_id(self, tag: str, ref: str) -> bool:
         """Restore the id that a referenced set had in the replaced CIB, and return whether that succeeded.
 
         This is needed because `show` omits the ids of parameter sets.

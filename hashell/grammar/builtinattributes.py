@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from typing import Any
 
 from hashell.lightclass import dataclass
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 
 # Possible values of each attribute; empty if any value is possible.
 _VALUES: dict[str, tuple[str, ...]] = {
@@ -32,7 +32,7 @@ _HEALTH = "#health"  # prefix of all node health attributes
 
 
 @dataclass(frozen=True, slots=True)
-class RuleFault:
+class RuleProblem:
     """An error in a rule. `word` is the invalid attribute name or value."""
 
     word: str
@@ -40,7 +40,7 @@ class RuleFault:
     hint: str
 
 
-def rule_faults(element: Any, others: Collection[str] = ()) -> Iterator[RuleFault]:
+def find_rule_errors(element: Any, others: Collection[str] = ()) -> Iterator[RuleProblem]:
     """Yield an error for each misspelt built-in attribute, or impossible value of one, in an object's rules.
 
     others: attributes that are set on some node, and so are valid even if they start with `#`.
@@ -50,14 +50,14 @@ def rule_faults(element: Any, others: Collection[str] = ()) -> Iterator[RuleFaul
         if not name.startswith("#") or name in others:
             continue
         if name not in _VALUES and not name.startswith(_HEALTH):
-            near = nearest(name.lower(), _VALUES)
+            near = closest_match(name.lower(), _VALUES)
             if near:
-                yield RuleFault(name, f"no node has an attribute {name}", f"did you mean '{near}'?")
+                yield RuleProblem(name, f"no node has an attribute {name}", f"did you mean '{near}'?")
             continue
         allowed = _VALUES.get(name, ())
         literal = (expression.get("value-source") or "literal") == "literal"
         if allowed and literal and value is not None and value.lower() not in allowed:
-            near = nearest(value.lower(), allowed)
+            near = closest_match(value.lower(), allowed)
             meant = f"; did you mean '{near}'?" if near else ""
             listed = f"{', '.join(allowed[:-1])} or {allowed[-1]}"
-            yield RuleFault(value, f"{name} is never '{value}'", f"expected {listed}{meant}")
+            yield RuleProblem(value, f"{name} is never '{value}'", f"expected {listed}{meant}")

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from hashell.grammar.lines import Word
 from hashell.model.characters import CURLY_QUOTES, diagnose_character, find_suspects
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:[^"\\]|\\.)*+\"""", re.DOTALL)
 
@@ -27,7 +27,7 @@ def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diag
         warning = None
         for offset, char in find_suspects(word.typed):
             # `show` does not quote letters, and a few letters are invisible.
-            if representable(char) != char or (strict and unquoted[offset] == char and not char.isalnum()):
+            if replace_invalid_xml(char) != char or (strict and unquoted[offset] == char and not char.isalnum()):
                 raise HashellError(diagnose_character(char, word.place_at(offset)))
             if warning is None and not (char in CURLY_QUOTES and word.text.startswith("description=")):
                 warning = diagnose_character(char, word.place_at(offset), refuse=False)

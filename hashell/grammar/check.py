@@ -12,37 +12,49 @@ from functools import cache
 
 from lxml import etree
 
-from hashell.grammar.agents import AgentInfo, Parameter, is_for_the_fencer, package_of
-from hashell.grammar.builtinattributes import rule_faults
-from hashell.grammar.checkaddresses import borrowed, mismasked, outside, unbrought, unconnected
-from hashell.grammar.checkclones import doubled
-from hashell.grammar.checkfencing import (
-    misspelt_targets,
-    nameless,
-    self_fencing,
-    unknown_in_topology,
-    unreachable,
-    without_fencing,
+from hashell.grammar.agents import AgentInfo, Parameter, is_fencer_parameter, package_of
+from hashell.grammar.builtinattributes import find_rule_errors
+from hashell.grammar.checkaddresses import (
+    check_netmasks,
+    check_node_address_conflicts,
+    check_required_addresses,
+    check_server_reachability,
+    check_subnets,
 )
-from hashell.grammar.checkolder import unwritable
+from hashell.grammar.checkclones import check_unsafe_clones
+from hashell.grammar.checkfencing import (
+    check_device_addresses,
+    check_fencing_available,
+    check_host_lists,
+    check_target_spelling,
+    check_topology,
+    check_watchdog_fencing,
+)
+from hashell.grammar.checkolder import check_old_pacemaker_values
 from hashell.grammar.checkorders import find_order_cycles
-from hashell.grammar.checkproviders import late_providers
+from hashell.grammar.checkproviders import check_storage_order
 from hashell.grammar.checkreferences import find_ignored_references
-from hashell.grammar.checkremotes import clashes
-from hashell.grammar.checkrules import contradictions, without_effect
+from hashell.grammar.checkremotes import check_remote_conflicts
+from hashell.grammar.checkrules import check_contradictions, check_ineffective_orders
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
 from hashell.grammar.tree import keyword_of
-from hashell.grammar.valuetypes import META, OPERATION, attribute_faults, default_faults, parameter_faults
+from hashell.grammar.valuetypes import (
+    META,
+    OPERATION,
+    find_invalid_attributes,
+    find_invalid_defaults,
+    find_invalid_parameters,
+)
 from hashell.model import patterns
 from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.durations import milliseconds, parse_interval
-from hashell.model.misspelt import nearest
-from hashell.model.nodenames import meant
+from hashell.model.misspelt import closest_match
+from hashell.model.nodenames import suggest_node
 from hashell.model.query import Agent
-from hashell.model.secrets import stands_for_secret
+from hashell.model.secrets import is_redacted_value
 from hashell.model.values import boolean
 
 Element = etree._Element
@@ -64,7 +76,7 @@ _INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
     """Return the errors and warnings for the given objects, plus those of the cluster-wide checks."""
-    return [*check_objects(config, elements), *_unique_parameters(config), *without_fencing(config)]
+    return [*check_objects(config, elements), *_check_unique_parameters(config), *check_fencing_available(config)]
 
 
 def check_objects(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
@@ -74,63 +86,73 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     for element in elements:
         keyword = keyword_of(element)
         if keyword in ("primitive", "rsc_template"):
-            found += _resource(config, element)
+            found += _check_resource(config, element)
         elif keyword in ("group", "clone", "ms", "bundle"):
-            found += _meta(config, element)
+            found += _check_meta_attributes(config, element)
         elif keyword in ("location", "colocation", "order", "rsc_ticket"):
-            found += _constraint(config, element, list_nodes)
+            found += _check_constraint(config, element, list_nodes)
         elif keyword in ("property", "rsc_defaults", "op_defaults"):
-            found += _options(element, keyword)
+            found += _check_options(element, keyword)
         elif keyword == "fencing_topology":
-            found += unknown_in_topology(config, element)
+            found += check_topology(config, element)
         elif keyword == "tag":
-            found += _tag(config, element)
+            found += _check_tag(config, element)
     for element in elements:
-        found += _hidden_values(element)
-        found += unusable_values(config, element)
-        found += unwritable(config, element)
-    found += self_fencing(config, elements)
-    found += [*unreachable(config, elements), *nameless(config, elements), *misspelt_targets(config, elements)]
-    found += _unwatched(config, elements)
-    found += clashes(config, elements)
-    found += unbrought(config, elements)
-    found += [*outside(config, elements), *borrowed(config, elements), *mismasked(config, elements)]
-    found += unconnected(config, elements)
-    found += late_providers(config, elements)
+        found += _check_redacted_values(element)
+        found += check_value_types(config, element)
+        found += check_old_pacemaker_values(config, element)
+    found += check_watchdog_fencing(config, elements)
+    found += [
+        *check_device_addresses(config, elements),
+        *check_host_lists(config, elements),
+        *check_target_spelling(config, elements),
+    ]
+    found += _check_monitors(config, elements)
+    found += check_remote_conflicts(config, elements)
+    found += check_required_addresses(config, elements)
+    found += [
+        *check_subnets(config, elements),
+        *check_node_address_conflicts(config, elements),
+        *check_netmasks(config, elements),
+    ]
+    found += check_server_reachability(config, elements)
+    found += check_storage_order(config, elements)
     found += find_ignored_references(config, elements)
-    found += doubled(config, elements)
-    found += contradictions(config, elements)
+    found += check_unsafe_clones(config, elements)
+    found += check_contradictions(config, elements)
     found += find_order_cycles(config, elements)
-    found += without_effect(config, elements)
+    found += check_ineffective_orders(config, elements)
     return found
 
 
-def unusable_values(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def check_value_types(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     """Yield diagnostics for values that the cluster or agent cannot parse, except those that the schema rejects."""
-    faults = [f for f in attribute_faults(element) if not f.refused]
-    faults += default_faults(element, keyword_of(element))
+    faults = [f for f in find_invalid_attributes(element) if not f.refused]
+    faults += find_invalid_defaults(element, keyword_of(element))
     if element.tag in ("primitive", "template"):
         agent = config.query.agent(element)
         info = config.agents.info(*agent) if agent.type else None
-        faults += parameter_faults(element, info.parameters) if info is not None else []
+        faults += find_invalid_parameters(element, info.parameters) if info is not None else []
     for fault in faults:
         kind = UnusableValue if fault.sure else CheckWarning
         yield kind(owner=object_id(element), message=fault.text(), hint=fault.hint)
-    for strange in rule_faults(element, _attributes(config)) if element.find(".//expression") is not None else ():
+    for strange in (
+        find_rule_errors(element, _list_node_attributes(config)) if element.find(".//expression") is not None else ()
+    ):
         yield UnusableValue(owner=object_id(element), message=f"invalid rule: {strange.text}", hint=strange.hint)
 
 
-def _hidden_values(element: Element) -> Iterator[Diagnostic]:
+def _check_redacted_values(element: Element) -> Iterator[Diagnostic]:
     """Yield an error for each secret whose value is a placeholder copied from redacted output."""
     for pair in element.iter("nvpair"):
         name = pair.get("name", "")
-        if stands_for_secret(name, value := pair.get("value", "")):
+        if is_redacted_value(name, value := pair.get("value", "")):
             yield _error(
                 element, f"{name} is {value}, the placeholder for a redacted secret", f"set {name}=… to the real value"
             )
 
 
-def _attributes(config: Configuration) -> set[str]:
+def _list_node_attributes(config: Configuration) -> set[str]:
     """Return the names of all permanent and transient node attributes."""
     pairs = config.root.iterfind("status/node_state/transient_attributes//nvpair")
     return {pair.get("name", "") for pair in (*config.section("nodes").iter("nvpair"), *pairs)}
@@ -144,7 +166,7 @@ def _warning(element: Element, message: str, hint: str = "") -> CheckWarning:
     return CheckWarning(owner=object_id(element), message=message, hint=hint)
 
 
-def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def _check_resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     if element.get("template") and config.query.template(element) is None:
         yield _error(element, f"{element.get('template')}: no such resource template", "define the rsc_template")
         return
@@ -154,22 +176,24 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
         yield _error(element, info.fault, f"{info.remedy}; `configure commit force` overrides this check")
         return
     if not agent.is_remote:  # implemented by the controller
-        yield from _missing(config, element, agent, info)
+        yield from _check_agent_installed(config, element, agent, info)
     if info is not None:
-        yield from _parameters(config, element, agent, info)
-        yield from _operations(element, agent, info)
-    yield from _operation_attributes(element, info)
-    yield from _intervals(element)
+        yield from _check_parameters(config, element, agent, info)
+        yield from _check_operations(element, agent, info)
+    yield from _check_operation_attributes(element, info)
+    yield from _check_intervals(element)
     if element.find("operations//expression") is not None:
         yield _error(
             element,
             "node attribute rules in operation parameters are deprecated",
             "use only date expressions in this rule",
         )
-    yield from _meta(config, element)
+    yield from _check_meta_attributes(config, element)
 
 
-def _missing(config: Configuration, element: Element, agent: Agent, info: AgentInfo | None) -> Iterator[Diagnostic]:
+def _check_agent_installed(
+    config: Configuration, element: Element, agent: Agent, info: AgentInfo | None
+) -> Iterator[Diagnostic]:
     """Yield a diagnostic if the resource's agent is missing on this host or on all nodes."""
     here = info is not None and not info.recorded
     holders = None if here else config.agents.holders(*agent)
@@ -199,7 +223,7 @@ def _missing(config: Configuration, element: Element, agent: Agent, info: AgentI
         yield _warning(element, f"{agent.spec} is not installed here; checked against recorded metadata")
 
 
-def _parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
+def _check_parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
     for parameter in _missing_parameters(config, element, agent, info) if element.tag == "primitive" else ():
         about = f" ({parameter.short})" if parameter.short else ""
         yield _error(
@@ -208,13 +232,13 @@ def _parameters(config: Configuration, element: Element, agent: Agent, info: Age
     for name in config.query.own_names(element, "instance_attributes"):
         if not name or name in info.parameters:
             continue
-        if agent.is_fencing and is_for_the_fencer(name):
+        if agent.is_fencing and is_fencer_parameter(name):
             continue
         # Fence agent parameters vary between releases, so recorded metadata must not block a commit.
         yield (_warning if info.recorded and agent.is_fencing else _error)(
             element,
             f'parameter "{name}" is not known',
-            _near(name, info.parameters) or f"`ra info {agent.spec}` lists the parameters",
+            _suggest_name(name, info.parameters) or f"`ra info {agent.spec}` lists the parameters",
         )
 
 
@@ -226,7 +250,7 @@ def _missing_parameters(config: Configuration, element: Element, agent: Agent, i
     return [p for p in required if not given & {p.name, p.former}]
 
 
-def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
+def _check_operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
     for op in element.findall("operations/op"):
         name = op.get("name", "")
         advised = info.action(name, op.get("role", ""))
@@ -237,7 +261,7 @@ def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Dia
             yield _error(
                 element,
                 f"action '{name}' is not in the metadata of the resource agent",
-                _near(name, names) or f"supported actions: {', '.join(names)}",
+                _suggest_name(name, names) or f"supported actions: {', '.join(names)}",
                 fatal=True,
             )
             continue
@@ -249,7 +273,7 @@ def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Dia
             )
 
 
-def _operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[Diagnostic]:
+def _check_operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[Diagnostic]:
     """Warn about operation settings that are neither operation attributes nor agent parameters."""
     known = {*(info.parameters if info is not None else ()), "trace_ra", "trace_dir"}
     for op in element.findall("operations/op"):
@@ -259,11 +283,11 @@ def _operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[
                 yield _warning(
                     element,
                     f"unknown attribute '{name}' of its {op.get('name')} operation",
-                    _near(name, OPERATION) or "it will be passed to the agent as a parameter",
+                    _suggest_name(name, OPERATION) or "it will be passed to the agent as a parameter",
                 )
 
 
-def _unwatched(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
+def _check_monitors(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
     """Warn about primitives, other than fence devices, that have no recurring monitor."""
     names = []
     for element in elements:
@@ -281,7 +305,7 @@ def _unwatched(config: Configuration, elements: list[Element]) -> Iterator[Diagn
         )
 
 
-def _intervals(element: Element) -> Iterator[Diagnostic]:
+def _check_intervals(element: Element) -> Iterator[Diagnostic]:
     seen: list[str] = []
     for op in element.findall("operations/op"):
         name, interval = op.get("name", ""), op.get("interval")
@@ -302,22 +326,24 @@ def _intervals(element: Element) -> Iterator[Diagnostic]:
             yield _warning(element, f"the interval of {name} is {interval}, it must be 0")
 
 
-def _meta(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def _check_meta_attributes(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     known = _GROUP_META if element.tag == "group" else META_ATTRIBUTES
     for pair in element.findall("meta_attributes/nvpair"):
         name = pair.get("name")
         if name in ("collocated", "ordered") and element.tag == "group" and _is_false(pair.get("value")):
             yield _error(element, f"{name}=false of a group is deprecated", "write constraints with a set instead")
         elif name and name not in known:
-            yield _warning(element, f"unknown attribute '{name}'", _near(name, known) or "the cluster ignores it")
+            yield _warning(
+                element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"
+            )
         elif name in ("master-max", "master-node-max"):
             new = name.replace("master", "promoted")
             yield _error(element, f"the meta attribute {name} is deprecated", f"write {new}")
 
 
-def _near(name: str, known: Iterable[str]) -> str:
+def _suggest_name(name: str, known: Iterable[str]) -> str:
     """Return a "did you mean" hint if the name resembles a known one, else ''."""
-    near = nearest(name, sorted(known), 0.75)
+    near = closest_match(name, sorted(known), 0.75)
     return f"did you mean '{near}'?" if near else ""
 
 
@@ -325,19 +351,21 @@ def _is_false(value: str | None) -> bool:
     return boolean(value) is False
 
 
-def _names(config: Configuration, element: Element) -> list[str]:
+def _list_constrained_resources(config: Configuration, element: Element) -> list[str]:
     names = [element.get(a, "") for a in ("rsc", "with-rsc", "first", "then") if element.get(a)]
     return names + config.query.set_members(element)
 
 
-def _tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def _check_tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     for name in (ref.get("id", "") for ref in element.iterfind("obj_ref")):
         if config.find(name) is None and not config.configuration.xpath(".//*[@id=$id][not(self::obj_ref)]", id=name):
             yield _error(element, f"{name} does not exist", "remove it from the tag")
 
 
-def _constraint(config: Configuration, element: Element, list_nodes: Callable[[], list[str]]) -> Iterator[Diagnostic]:
-    for name in _names(config, element):
+def _check_constraint(
+    config: Configuration, element: Element, list_nodes: Callable[[], list[str]]
+) -> Iterator[Diagnostic]:
+    for name in _list_constrained_resources(config, element):
         target = config.find(name)
         if target is None:
             yield _error(element, f"resource {name} does not exist")
@@ -346,7 +374,7 @@ def _constraint(config: Configuration, element: Element, list_nodes: Callable[[]
             members = [(ref.get("id", ""), config.find(ref.get("id", ""))) for ref in target.iterfind("obj_ref")]
             for member, found in members:
                 if found is not None:
-                    yield from _unresolved(element, member, config.top_of(found))
+                    yield from _check_inner_reference(element, member, config.top_of(found))
         holder = config.container_of(target)
         if holder is None:
             continue
@@ -360,19 +388,19 @@ def _constraint(config: Configuration, element: Element, list_nodes: Callable[[]
             yield _warning(
                 element, f"resource {name} ambiguous, apply constraints to container", f"use {holder.get('id')} instead"
             )
-        yield from _unresolved(element, name, config.top_of(target))
+        yield from _check_inner_reference(element, name, config.top_of(target))
     pattern = element.get("rsc-pattern")
     if pattern is not None:
         try:
-            patterns.extended(pattern.removeprefix("!"))
+            patterns.compile_posix(pattern.removeprefix("!"))
         except patterns.PatternError as error:
             yield _error(element, f"'{pattern}' is not a valid regular expression ({error})")
-    yield from unknown_nodes(config, element, list_nodes)
+    yield from check_constraint_nodes(config, element, list_nodes)
     if not config.has_legacy_roles:
-        yield from _legacy_roles(element)
+        yield from _check_legacy_roles(element)
 
 
-def unknown_nodes(
+def check_constraint_nodes(
     config: Configuration, element: Element, list_nodes: Callable[[], list[str]] | None = None
 ) -> Iterator[UnknownNode]:
     """Warn about each node in a constraint that is neither a cluster node nor defined by a resource."""
@@ -391,10 +419,10 @@ def unknown_nodes(
     for node in named:
         if node.lower() not in nodes:
             message = f"referenced node {node} does not exist"
-            yield UnknownNode(owner=object_id(element), message=message, hint=meant(node, nodes))
+            yield UnknownNode(owner=object_id(element), message=message, hint=suggest_node(node, nodes))
 
 
-def _unresolved(element: Element, name: str, outermost: Element) -> Iterator[Diagnostic]:
+def _check_inner_reference(element: Element, name: str, outermost: Element) -> Iterator[Diagnostic]:
     """Yield an error if a constraint refers to a resource inside a clone or bundle.
 
     The scheduler resolves such a name only after the resource has run somewhere. Its current state is ignored here,
@@ -408,7 +436,7 @@ def _unresolved(element: Element, name: str, outermost: Element) -> Iterator[Dia
         )
 
 
-def _legacy_roles(element: Element) -> Iterator[Diagnostic]:
+def _check_legacy_roles(element: Element) -> Iterator[Diagnostic]:
     for inner in element.iter(etree.Element):
         for name in ("role", "rsc-role", "with-rsc-role"):
             if inner.get(name) in ("Master", "Slave"):
@@ -416,7 +444,7 @@ def _legacy_roles(element: Element) -> Iterator[Diagnostic]:
                 yield _error(element, f"the role {inner.get(name)} is deprecated", f"write {new}")
 
 
-def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
+def _check_options(element: Element, keyword: str) -> Iterator[Diagnostic]:
     if keyword == "property" and element.get("id") != "cib-bootstrap-options":
         return
     if keyword == "op_defaults" and element.find(".//expression") is not None:
@@ -431,7 +459,9 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
     for pair in element.findall("nvpair"):
         name, value = pair.get("name") or "", pair.get("value")
         if name and name not in known:
-            yield _warning(element, f"unknown attribute '{name}'", _near(name, known) or "the cluster ignores it")
+            yield _warning(
+                element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"
+            )
         elif keyword == "property" and (older := NEWER_NAMES.get(name, name)) in PROPERTIES and value is not None:
             option = PROPERTIES[older]
             if not option.valid(value):
@@ -444,7 +474,7 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
                 yield _error(element, f"invalid value '{value}' for {name}: {used} would be used", hint)
 
 
-def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
+def _check_unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
     seen: dict[tuple[str, tuple[tuple[str, str], ...]], list[str]] = {}
     for element in config.query.primitives():
         agent = config.query.agent(element)

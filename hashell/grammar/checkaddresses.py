@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
 from hashell.grammar.sentences.links import Link, links_in
-from hashell.grammar.startorder import around, is_first, leads
+from hashell.grammar.startorder import has_constraint_path, ids_with_ancestors, starts_before
 from hashell.model.nodekinds import remote_nodes
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 Element = etree._Element
 # Agent type -> parameter with the address that the server listens on or requires.
-_NEEDED = {
+_ADDRESS_PARAMETERS = {
     "IPsrcaddr": "ipaddress",
     "iSCSITarget": "portals",
     "kamailio": "listen_address",
@@ -30,45 +30,51 @@ _NEEDED = {
     "webserver": "listenaddress",
 }
 # Default listen address of the agents that bind to loopback by default.
-_USUAL = {"webserver": "127.0.0.1"}
+_DEFAULT_ADDRESSES = {"webserver": "127.0.0.1"}
 # Other agents whose server usually needs its address to exist at start.
 _SERVERS = ("apache", "nginx", "haproxy", "mysql", "mariadb", "named", "slapd", "squid", "tomcat", "vsftpd")
-_BRINGING = ("IPaddr2", "IPaddr")
+_IP_AGENTS = ("IPaddr2", "IPaddr")
 _BITS = 32  #: of an IPv4 address
 # Name prefix of the agents that create a network interface.
-_CARDS = "iface-"
+_INTERFACE_AGENT_PREFIX = "iface-"
 
 
-def listens_by(kind: str) -> str:
+def get_listen_parameter(kind: str) -> str:
     """Return the agent's listen address parameter if it binds to loopback by default, else ''."""
-    return _NEEDED[kind] if kind in _USUAL else ""
+    return _ADDRESS_PARAMETERS[kind] if kind in _DEFAULT_ADDRESSES else ""
 
 
-def brought_addresses(config: Cib) -> dict[str, str]:
+def find_virtual_ips(config: Cib) -> dict[str, str]:
     """Return the configured virtual IPs, keyed by resource id."""
     found = {
-        e.get("id", ""): _value(config, e, "ip") for e in config.query.primitives() if _kind(config, e) in _BRINGING
+        e.get("id", ""): _value(config, e, "ip")
+        for e in config.query.primitives()
+        if _agent_type(config, e) in _IP_AGENTS
     }
     return {name: address for name, address in found.items() if address}
 
 
-def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_server_reachability(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about servers that would be unreachable through a configured virtual IP, or may start before it."""
-    addresses = brought_addresses(config)
+    addresses = find_virtual_ips(config)
     if not addresses:
         return
     links = [link for link in links_in(config.configuration)[0] if link.firm]
-    company = _company(config, [link for link in links if link.relation == "with"])
+    company = _find_colocated(config, [link for link in links if link.relation == "with"])
     bringers = {e.get("id", ""): e for e in config.query.primitives() if e.get("id") in addresses}
-    homes = {name: around(bringer) for name, bringer in bringers.items()}
+    homes = {name: ids_with_ancestors(bringer) for name, bringer in bringers.items()}
     names = {each.get("id", "") for each in elements}
     asked = names | {name for link in links if link.id in names for name in (link.first, link.then)}
     for server in config.query.primitives():
-        kind = _kind(config, server)
-        if kind not in (*_USUAL, *_SERVERS):
+        kind = _agent_type(config, server)
+        if kind not in (*_DEFAULT_ADDRESSES, *_SERVERS):
             continue
-        own = around(server)
-        where = _value(config, server, _NEEDED[kind]) or _USUAL[kind] if kind in _USUAL else ""
+        own = ids_with_ancestors(server)
+        where = (
+            _value(config, server, _ADDRESS_PARAMETERS[kind]) or _DEFAULT_ADDRESSES[kind]
+            if kind in _DEFAULT_ADDRESSES
+            else ""
+        )
         near = [name for name, home in homes.items() if any(own & company.get(each, {each}) for each in home)]
         for name, address in addresses.items():
             bringer, theirs = bringers[name], homes[name]
@@ -76,31 +82,33 @@ def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
                 continue
             together = name in near
             if where in _wildcards(address):
-                if not (near or _is_cloned(server)) and _is_free(theirs, links):
-                    yield _apart(server, bringer)
+                if not (near or _is_cloned(server)) and _is_standalone(theirs, links):
+                    yield _missing_colocation_warning(server, bringer)
                 continue
-            if where and where not in addresses.values() and (together or _is_free(theirs, links)):
-                yield _unreached(server, where, name, address, _NEEDED[kind])
+            if where and where not in addresses.values() and (together or _is_standalone(theirs, links)):
+                yield _unreachable_warning(server, where, name, address, _ADDRESS_PARAMETERS[kind])
                 break
             if (
                 where == address
                 and _is_cloned(server)
-                and not (_is_cloned(bringer) or is_first(bringer, server, links))
+                and not (_is_cloned(bringer) or starts_before(bringer, server, links))
             ):
-                yield _everywhere(server, name, address, _NEEDED[kind])
+                yield _cloned_server_warning(server, name, address, _ADDRESS_PARAMETERS[kind])
                 continue
             if where == address and not together:
                 if not near:
-                    yield _apart(server, bringer)
+                    yield _missing_colocation_warning(server, bringer)
                 elif where not in map(addresses.get, near):
-                    yield _astray(server, name, near[0], f"{_NEEDED[kind]}={addresses[near[0]]}")
+                    yield _wrong_address_warning(
+                        server, name, near[0], f"{_ADDRESS_PARAMETERS[kind]}={addresses[near[0]]}"
+                    )
                 continue
-            needs = where == address and not is_first(bringer, server, links)
-            if needs or (not where and together and _follows_only(links, theirs, own)):
-                yield _early(server, name)
+            needs = where == address and not starts_before(bringer, server, links)
+            if needs or (not where and together and _is_colocated_without_order(links, theirs, own)):
+                yield _missing_order_warning(server, name)
 
 
-def _unreached(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
+def _unreachable_warning(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"listens on {where}, which other hosts cannot reach, instead of the address of {name}"
     value = f'"{_wildcards(address)[0]}"' if _is_cloned(server) else address
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={value} makes it reachable")
@@ -115,13 +123,13 @@ def _is_cloned(element: Element) -> bool:
     return next(element.iterancestors("clone", "master"), None) is not None
 
 
-def _everywhere(server: Element, name: str, address: str, parameter: str) -> CheckWarning:
+def _cloned_server_warning(server: Element, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"is a clone, and listens on the address of {name}, which only one node has"
     hint = f'{parameter}="{_wildcards(address)[0]}" lets it start on every node'
     return CheckWarning(owner=server.get("id", ""), message=message, hint=hint)
 
 
-def _astray(server: Element, name: str, near: str, pair: str) -> CheckWarning:
+def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> CheckWarning:
     """Return the warning for a server that listens on the virtual IP `name` but is colocated with `near`.
 
     pair: the name=value setting that corrects it.
@@ -136,7 +144,7 @@ def _group_of(element: Element) -> str:
     return above.get("id", "") if above is not None and above.tag == "group" else ""
 
 
-def _apart(server: Element, bringer: Element) -> CheckWarning:
+def _missing_colocation_warning(server: Element, bringer: Element) -> CheckWarning:
     name = bringer.get("id", "")
     own, group = server.get("id", ""), _group_of(server)
     hint = f"`configure group {own}-group {name} {own}` keeps them together"
@@ -149,7 +157,7 @@ def _apart(server: Element, bringer: Element) -> CheckWarning:
     return CheckWarning(owner=own, message=f"needs the address of {name}, and may run on another node", hint=hint)
 
 
-def _early(server: Element, name: str) -> CheckWarning:
+def _missing_order_warning(server: Element, name: str) -> CheckWarning:
     own, group = server.get("id", ""), server.getparent()
     members = [each.get("id", "") for each in group.iterfind("primitive")] if group is not None else []
     hint = f"`configure order {own}-after-{name} Mandatory: {name} {own}` starts the address first"
@@ -158,18 +166,22 @@ def _early(server: Element, name: str) -> CheckWarning:
     return CheckWarning(owner=own, message=f"may start before its virtual IP {name}", hint=hint)
 
 
-def _is_free(address: set[str], links: Iterable[Link]) -> bool:
+def _is_standalone(address: set[str], links: Iterable[Link]) -> bool:
     """Return whether a virtual IP is in no group or clone and has none of the given constraints."""
     return len(address) == 1 and not any({link.first, link.then} & address for link in links)
 
 
-def _follows_only(links: Iterable[Link], address: set[str], server: set[str]) -> bool:
+def _is_colocated_without_order(links: Iterable[Link], address: set[str], server: set[str]) -> bool:
     """Return whether a server is colocated with its virtual IP but not ordered relative to it."""
-    is_ordered = address & server or leads(links, "after", address, server) or leads(links, "after", server, address)
-    return not is_ordered and leads(links, "with", address, server)
+    is_ordered = (
+        address & server
+        or has_constraint_path(links, "after", address, server)
+        or has_constraint_path(links, "after", server, address)
+    )
+    return not is_ordered and has_constraint_path(links, "with", address, server)
 
 
-def _company(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
+def _find_colocated(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
     """Map each resource to all resources that share its node through groups and colocations, transitively."""
     pairs = [{link.first, link.then} for link in links]
     for group in config.section("resources").iter("group"):
@@ -181,7 +193,7 @@ def _company(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
     return found
 
 
-def _kind(config: Cib, element: Element) -> str:
+def _agent_type(config: Cib, element: Element) -> str:
     """Return a primitive's agent type, or "" for any other element."""
     return config.query.agent(element).type if element.tag == "primitive" else ""
 
@@ -190,7 +202,7 @@ def _value(config: Cib, element: Element, name: str) -> str:
     return config.query.parameters(element).get(name, "")
 
 
-def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_required_addresses(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about resources that need an IP address which no other resource provides."""
     needed = {e.get("id", ""): list(_addresses(config, e)) for e in elements if e.tag == "primitive"}
     if not any(needed.values()):
@@ -199,7 +211,7 @@ def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
         _address(value)
         for other in config.query.primitives()
         for name, value in config.query.parameters(other).items()
-        if name != _NEEDED.get(_kind(config, other))
+        if name != _ADDRESS_PARAMETERS.get(_agent_type(config, other))
     }
     for owner, addresses in needed.items():
         for address in addresses:
@@ -210,7 +222,7 @@ def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 def _addresses(config: Cib, element: Element) -> Iterator[str]:
     """Yield the IP addresses that a server needs, except loopback and wildcard addresses."""
-    if needed := _NEEDED.get(_kind(config, element)):
+    if needed := _ADDRESS_PARAMETERS.get(_agent_type(config, element)):
         yield from filter(None, map(_address, _value(config, element, needed).split()))
 
 
@@ -224,17 +236,17 @@ def _address(word: str) -> str:
     return "" if address.is_loopback or address.is_unspecified else str(address)
 
 
-def may_get_cards(config: Cib) -> bool:
+def may_have_unknown_interfaces(config: Cib) -> bool:
     """Return whether unknown network interfaces may exist: a resource creates one, or there are remote nodes."""
     return any(remote_nodes(config.configuration)) or any(
-        _kind(config, e).startswith(_CARDS) for e in config.query.primitives()
+        _agent_type(config, e).startswith(_INTERFACE_AGENT_PREFIX) for e in config.query.primitives()
     )
 
 
-def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwork]:
+def check_subnets(config: Configuration, elements: list[Element]) -> Iterator[NoNetwork]:
     """Warn about virtual IPs that are outside every node's subnets, unless unknown interfaces may exist."""
-    found = [e for e in elements if _kind(config, e) in _BRINGING and not _value(config, e, "nic")]
-    if not found or may_get_cards(config):
+    found = [e for e in elements if _agent_type(config, e) in _IP_AGENTS and not _value(config, e, "nic")]
+    if not found or may_have_unknown_interfaces(config):
         return
     networks = list(filter(None, (_network(config, each) for each in config.query.primitives())))
     for element in found:
@@ -249,16 +261,16 @@ def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwor
             yield NoNetwork(owner=element.get("id", ""), message=message, hint=hint)
 
 
-def mismasked(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_netmasks(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about IPv4 virtual IPs with a prefix length above 32."""
     for element in elements:
-        mask = _value(config, element, "cidr_netmask") if _kind(config, element) in _BRINGING else ""
+        mask = _value(config, element, "cidr_netmask") if _agent_type(config, element) in _IP_AGENTS else ""
         if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
             message = f"cidr_netmask of an IPv4 address cannot be '{mask}'"
             yield CheckWarning(owner=element.get("id", ""), message=message, hint=f"expected 0 to {_BITS}, such as 24")
 
 
-def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_node_address_conflicts(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about virtual IPs that are a node's own address: stopping the resource would cut the node off.
 
     Resources with an operation history are skipped, because the cluster may have added the address itself.
@@ -267,7 +279,7 @@ def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
     started = {each.get("id", "").partition(":")[0] for each in histories if len(each)}
     for element in elements:
         name = element.get("id", "")
-        if _kind(config, element) in _BRINGING and name not in started:
+        if _agent_type(config, element) in _IP_AGENTS and name not in started:
             address = _address(_value(config, element, "ip"))
             if address and (node := config.agents.owner_of(address)):
                 message = f"{address} is the address of {node} itself, which would lose it when {name} stops or moves"
@@ -276,7 +288,7 @@ def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
 
 def _network(config: Cib, element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
     """Return the subnet that a virtual IP with an explicit `nic` adds to its node, else None."""
-    if _kind(config, element) not in _BRINGING or not _value(config, element, "nic"):
+    if _agent_type(config, element) not in _IP_AGENTS or not _value(config, element, "nic"):
         return None
     try:
         return ipaddress.ip_network(

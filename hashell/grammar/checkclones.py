@@ -8,14 +8,14 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import OneNodeOnly
-from hashell.grammar.startorder import around
+from hashell.grammar.startorder import ids_with_ancestors
 from hashell.model.query import CibQuery
 from hashell.model.values import boolean
 
 Element = etree._Element
 _CLONES = ("clone", "master")
 # Agent parameters which show that cloning is intended.
-_MEANT = {
+_CLONE_PARAMETERS = {
     "IPaddr2": ("clusterip_hash", "unique_clone_address", "lvs_support"),
     "IPaddr": (),
     "Filesystem": ("force_clones",),
@@ -24,22 +24,28 @@ _MEANT = {
 _LOCAL = ("ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat")
 
 
-def doubled(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
+def check_unsafe_clones(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
     """Yield an error for each cloned virtual IP or local file system that involves one of the elements."""
     asked = {each.get("id", "") for each in elements}
     for primitive in config.section("resources").iter("primitive"):
         clone = next(primitive.iterancestors(*_CLONES), None)
-        if clone is None or asked.isdisjoint(around(primitive)) or config.query.meta(clone).get("clone-max") == "1":
+        if (
+            clone is None
+            or asked.isdisjoint(ids_with_ancestors(primitive))
+            or config.query.meta(clone).get("clone-max") == "1"
+        ):
             continue
-        if harm := _harm(config.query, primitive, clone):
+        if harm := _describe_risk(config.query, primitive, clone):
             name = primitive.get("id", "")
             hint = f"remove {name} from {clone.get('id')}, then colocate and order it with the clone"
             yield OneNodeOnly(owner=clone.get("id", ""), message=harm, hint=hint)
 
 
-def _harm(query: CibQuery, primitive: Element, clone: Element) -> str:
+def _describe_risk(query: CibQuery, primitive: Element, clone: Element) -> str:
     kind, given, name = query.agent(primitive).type, query.parameters(primitive), primitive.get("id")
-    if kind not in _MEANT or any(boolean(given.get(each, "no")) is not False for each in _MEANT[kind]):
+    if kind not in _CLONE_PARAMETERS or any(
+        boolean(given.get(each, "no")) is not False for each in _CLONE_PARAMETERS[kind]
+    ):
         return ""
     if kind == "Filesystem":
         writes = given.get("fstype", "").lower() in _LOCAL and "ro" not in given.get("options", "").split(",")

@@ -13,7 +13,7 @@ from hashell.grammar.diagnostics import CheckError, CheckWarning
 from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.fencehosts import parse_host_list, parse_host_map
-from hashell.model.nodenames import meant
+from hashell.model.nodenames import suggest_node
 from hashell.model.query.fencing import (
     WATCHDOG_DEVICE,
     FenceDevice,
@@ -22,17 +22,17 @@ from hashell.model.query.fencing import (
     has_watchdog_fencing,
     is_fencing_enabled,
 )
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.model.values import boolean, is_true
 
 Element = etree._Element
 # The device address parameter, and the flag that uses the target's port name as the address instead.
 _WHERE, _ITSELF = "ip", "port_as_ip"
 # Parameters that list the nodes a device can fence.
-_FOR = ("pcmk_host_list", "pcmk_host_map")
+_HOST_PARAMETERS = ("pcmk_host_list", "pcmk_host_map")
 
 
-def unreachable(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_device_addresses(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about fence devices that set neither `ip` nor `port_as_ip`; agents mark neither as required."""
     for device, info in _devices(config, elements):
         address = info.parameters.get(_WHERE)
@@ -43,20 +43,22 @@ def unreachable(config: Configuration, elements: list[Element]) -> Iterator[Chec
             yield CheckWarning(owner=device.id, message=message, hint=f"add params {_WHERE}=…")
 
 
-def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_host_lists(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about single-host fence devices without a host list, which could power off the wrong node."""
     if len(config.node_names()) == 1:
         return
     for device, info in _devices(config, elements):
         where = device.params.get(_WHERE)
-        if where and info.actions and info.action("list") is None and not device.params.keys() & {*_FOR}:
+        if where and info.actions and info.action("list") is None and not device.params.keys() & {*_HOST_PARAMETERS}:
             message = f"controls only the host at {where}, but would be used to fence every node"
             yield CheckWarning(
-                owner=device.id, message=message, hint=f"add params {_FOR[0]}=NODE with the node that it controls"
+                owner=device.id,
+                message=message,
+                hint=f"add params {_HOST_PARAMETERS[0]}=NODE with the node that it controls",
             )
 
 
-def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_target_spelling(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about fencing targets that resemble the name of a node that no device lists.
 
     Other unknown names are accepted, because those nodes may be added later.
@@ -68,12 +70,15 @@ def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator
     left = [node for node in nodes if node.lower() not in named]
     for name in changed:
         for host in hosts[name]:
-            if host.lower() not in known and (question := meant(host, left)):
+            if host.lower() not in known and (question := suggest_node(host, left)):
                 yield CheckWarning(owner=name, message=f"its fencing target {host} is not a node", hint=question)
 
 
 def _hosts(device: FenceDevice) -> list[str]:
-    return [*parse_host_list(device.params.get(_FOR[0], "")), *parse_host_map(device.params.get(_FOR[1], ""))]
+    return [
+        *parse_host_list(device.params.get(_HOST_PARAMETERS[0], "")),
+        *parse_host_map(device.params.get(_HOST_PARAMETERS[1], "")),
+    ]
 
 
 def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[FenceDevice, AgentInfo]]:
@@ -85,10 +90,10 @@ def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[F
             yield device, info
 
 
-def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
+def check_watchdog_fencing(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
     """Report stonith-watchdog-timeout set without a watchdog, which shuts down Pacemaker on nodes without sbd."""
     sets = (each for each in elements if keyword_of(each) == "property")
-    setting = next((each for each in sets if waiting_ms(config.query.children(each, "nvpair"))), None)
+    setting = next((each for each in sets if read_watchdog_option_ms(config.query.children(each, "nvpair"))), None)
     if setting is None or boolean(config.query.options().get("have-watchdog")) is not False:
         return
     if "hashell" in (config.query.options().get("dc-version") or ""):
@@ -105,7 +110,7 @@ def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Dia
         )
 
 
-def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def check_topology(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     """Warn about fencing levels that refer to unknown nodes or devices."""
     nodes = config.node_names()
     for level in element.findall("fencing-level"):
@@ -123,7 +128,7 @@ def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Dia
                 yield _warning(element, f"{device} not a stonith resource")
 
 
-def without_fencing(config: Configuration) -> Iterator[Diagnostic]:
+def check_fencing_available(config: Configuration) -> Iterator[Diagnostic]:
     """Yield errors if fencing is enabled without a device, or disabled although a ticket constraint needs it."""
     fencing = is_fencing_enabled(config.query)
     if fencing and not has_fencing_method(config.query):

@@ -16,18 +16,18 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
 from hashell.grammar.tree import attributes
 from hashell.model.diagnostics import Diagnostic
-from hashell.model.featureset import knows
+from hashell.model.featureset import is_feature_set_at_least
 
 #: Pacemaker 2.1.5 has an older feature set.
-_BETTER_SINCE = "3.17.0"
+_FIXED_SINCE = "3.17.0"
 _BEHIND = re.compile(r'[^\x00-\x7f].*?([&<"])', re.DOTALL)
 _CONTROL = re.compile(r"[\t\n\r]")
 
 
-def unwritable(config: Configuration, element: etree._Element) -> Iterator[Diagnostic]:
+def check_old_pacemaker_values(config: Configuration, element: etree._Element) -> Iterator[Diagnostic]:
     """Yield an error for each value in the object that Pacemaker 2.1.5 cannot serialize."""
     feature_set = config.root.get("crm_feature_set") or ""
-    if not feature_set or knows(feature_set, _BETTER_SINCE):
+    if not feature_set or is_feature_set_at_least(feature_set, _FIXED_SINCE):
         return
     for part in element.iter(etree.Element):
         for name, value in attributes(part):

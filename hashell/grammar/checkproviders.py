@@ -10,13 +10,13 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.sentences.links import links_in
-from hashell.grammar.startorder import around, is_first
+from hashell.grammar.startorder import ids_with_ancestors, starts_before
 
 Element = etree._Element
 _MAPPED = "/dev/mapper/"
 # Agent type -> (parameter that names the storage, templates of the paths that it provides). A resource depends on the
 # storage if one of its parameters is such a path or lies below it.
-_BROUGHT = {
+_PROVIDED = {
     "Filesystem": ("directory", ("{}",)),
     "LVM": ("volgrpname", ("/dev/{}", f"{_MAPPED}{{}}-")),
     "LVM-activate": ("vgname", ("/dev/{}", f"{_MAPPED}{{}}-")),
@@ -27,10 +27,10 @@ _BROUGHT = {
 }
 
 
-def late_providers(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_storage_order(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about resources that are ordered before the storage they use, if either is among the elements."""
     primitives = list(config.section("resources").iter("primitive"))
-    places = [(place, each) for each in primitives for place in _places(config, each)]
+    places = [(place, each) for each in primitives for place in _provided_paths(config, each)]
     often = Counter(place for place, _ in places)
     brought = {place: each for place, each in places if often[place] == 1}  # otherwise the provider is ambiguous
     if not brought:
@@ -39,15 +39,15 @@ def late_providers(config: Configuration, elements: list[Element]) -> Iterator[C
     names = {each.get("id", "") for each in elements}
     names |= {name for link in links if link.id in names for name in (link.first, link.then)}
     for needing in primitives:
-        values = [(place, value) for value in _values(config, needing) for place in sorted(_above(value))]
+        values = [(place, value) for value in _values(config, needing) for place in sorted(_path_prefixes(value))]
         needed = {brought[place]: value for place, value in values if place in brought}
         for provider, value in needed.items():
-            is_asked = provider is not needing and (around(provider) | around(needing)) & names
-            if is_asked and is_first(needing, provider, links):
-                yield _late(needing, provider.get("id", ""), value)
+            is_asked = provider is not needing and (ids_with_ancestors(provider) | ids_with_ancestors(needing)) & names
+            if is_asked and starts_before(needing, provider, links):
+                yield _wrong_order_warning(needing, provider.get("id", ""), value)
 
 
-def _late(element: Element, provider: str, needed: str) -> CheckWarning:
+def _wrong_order_warning(element: Element, provider: str, needed: str) -> CheckWarning:
     own, group = element.get("id", ""), element.getparent()
     hint = f"order {provider} first"
     if (
@@ -59,9 +59,9 @@ def _late(element: Element, provider: str, needed: str) -> CheckWarning:
     return CheckWarning(owner=own, message=f"starts before {provider}, which provides {needed}", hint=hint)
 
 
-def _places(config: Configuration, element: Element) -> tuple[str, ...]:
+def _provided_paths(config: Configuration, element: Element) -> tuple[str, ...]:
     """Return the paths or target names that a storage resource provides."""
-    parameter, places = _BROUGHT.get(config.query.agent(element).type, ("", ()))
+    parameter, places = _PROVIDED.get(config.query.agent(element).type, ("", ()))
     value = config.query.parameters(element).get(parameter, "").rstrip("/") if parameter else ""
     return tuple(place.format(value) for place in places) if value else ()
 
@@ -76,7 +76,7 @@ def _values(config: Configuration, element: Element) -> Iterator[str]:
             yield parameter.default
 
 
-def _above(value: str) -> set[str]:
+def _path_prefixes(value: str) -> set[str]:
     """Return a path, its parent directories and, for a device-mapper path, its possible volume group prefixes."""
     parts = value.split("/")
     found = {value, *("/".join(parts[:n]) for n in range(2, len(parts)))}

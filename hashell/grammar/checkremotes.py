@@ -15,19 +15,19 @@ from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
 Element = etree._Element
 
 
-def clashes(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
+def check_remote_conflicts(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
     """Yield an error for each duplicate remote node name or address that involves one of the elements."""
     checked = {element.get("id") for element in elements}
     nodes = list(remote_nodes(config.configuration))
     members = config.member_names()
     resources = {element.get("id", "") for element in config.section("resources").iter(*RESOURCES)}
     for node in nodes:
-        if node.resource in checked and (fault := _name_fault(node, members, resources)) is not None:
+        if node.resource in checked and (fault := _check_name(node, members, resources)) is not None:
             yield fault
-    yield from _shared(nodes, checked)
+    yield from _check_duplicates(nodes, checked)
 
 
-def _name_fault(node: RemoteNode, members: list[str], resources: set[str]) -> CheckError | None:
+def _check_name(node: RemoteNode, members: list[str], resources: set[str]) -> CheckError | None:
     if node.name in members:
         return CheckError(
             owner=node.resource,
@@ -43,7 +43,7 @@ def _name_fault(node: RemoteNode, members: list[str], resources: set[str]) -> Ch
     return None
 
 
-def _shared(nodes: list[RemoteNode], checked: set[str | None]) -> Iterator[CheckError]:
+def _check_duplicates(nodes: list[RemoteNode], checked: set[str | None]) -> Iterator[CheckError]:
     """Yield an error for each pair of remote nodes with the same name, or the same address and port.
 
     The remote daemon serves one connection: a second one drops the first, and the node is fenced.

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.edit.roles import whole_clone
+from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.sentences.phrases import sentence
 from hashell.grammar.tree import RESOURCES
 
@@ -17,11 +17,11 @@ _ALWAYS = ("INFINITY", "+INFINITY", "1000000")
 _NEVER = ("-INFINITY", "-1000000")
 
 
-def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about colocations that contradict other colocations or a group, if one of the elements is involved."""
     checked = {element.get("id") for element in elements}
     rules = [rule for rule in cib.section("constraints") if isinstance(rule.tag, str)]
-    for rule, others in _torn_apart(cib, rules):
+    for rule, others in _find_colocation_conflicts(cib, rules):
         if checked & {rule.get("id"), *(other.get("id") for other in others)}:
             against = " and ".join(f'"{sentence(other)}" ({other.get("id")})' for other in others)
             yield CheckWarning(
@@ -29,7 +29,7 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
                 message=f'"{sentence(rule)}" contradicts {against}, so a resource will not run',
                 hint="delete one of them",
             )
-    for rule, group in _against_groups(cib, rules):
+    for rule, group in _find_group_conflicts(cib, rules):
         if checked & {rule.get("id"), group}:
             yield CheckWarning(
                 owner=rule.get("id") or "",
@@ -38,14 +38,14 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
             )
 
 
-def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_ineffective_orders(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about order constraints on the promotion or demotion of a resource that is not promotable."""
     for rule in elements:
-        for name, action in _ordered(cib, rule) if rule.tag == "rsc_order" else ():
+        for name, action in _list_ordered_actions(cib, rule) if rule.tag == "rsc_order" else ():
             resource = cib.find(name)
             if action not in ("promote", "demote") or resource is None or resource.tag not in RESOURCES:
                 continue
-            whole = whole_clone(resource)
+            whole = enclosing_clone(resource)
             if whole.tag != "bundle" and not cib.query.is_promotable(whole):
                 yield CheckWarning(
                     owner=rule.get("id") or "",
@@ -54,7 +54,7 @@ def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
                 )
 
 
-def _ordered(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
+def _list_ordered_actions(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
     """Yield (resource id, action) for each resource in an order constraint."""
     first = rule.get("first-action") or "start"
     yield rule.get("first") or "", first
@@ -63,7 +63,7 @@ def _ordered(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
         yield from ((ref.get("id") or "", each.get("action") or "start") for ref in each.iterchildren("resource_ref"))
 
 
-def _against_groups(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, str]]:
+def _find_group_conflicts(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, str]]:
     """Yield each anti-colocation between two members of one group, with the group's id."""
     holders = {each.get("id"): group for group in cib.section("resources").iter("group") for each in group}
     for rule in rules:
@@ -73,7 +73,7 @@ def _against_groups(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, s
                 yield rule, group.get("id") or ""
 
 
-def _torn_apart(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[Element]]]:
+def _find_colocation_conflicts(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[Element]]]:
     """Yield each mandatory anti-colocation with the chain of mandatory colocations that contradicts it.
 
     Clones are skipped, because they run on several nodes.
@@ -92,7 +92,7 @@ def _torn_apart(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[
             together.setdefault(one, []).append((other, rule))
             together.setdefault(other, []).append((one, rule))
     for rule in pairs:
-        if rule.get("score") in _NEVER and (way := _way(together, *ends[id(rule)])):
+        if rule.get("score") in _NEVER and (way := _find_chain(together, *ends[id(rule)])):
             yield rule, way
 
 
@@ -102,7 +102,7 @@ def _is_plain(rule: Element, *ends: str) -> bool:
     return all(rule.get(end) for end in ends) and not any(rule.get(name) for name in special)
 
 
-def _way(links: Mapping[str, list[tuple[str, Element]]], start: str, end: str) -> list[Element]:
+def _find_chain(links: Mapping[str, list[tuple[str, Element]]], start: str, end: str) -> list[Element]:
     """Return the shortest chain of constraints between two resources, or [] if there is none."""
     ways: dict[str, list[Element]] = {start: []}
     waiting = [start]

@@ -13,20 +13,20 @@ from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchOb
 from hashell.grammar.ids import IdStore
 from hashell.grammar.tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
-from hashell.model.nodenames import hint
+from hashell.model.nodenames import unknown_node_hint
 from hashell.model.query import CibQuery
 
 Element = etree._Element
 
 
-def fault(message: str, hint: str = "") -> HashellError:
+def object_error(message: str, hint: str = "") -> HashellError:
     """Return the error for a change that cannot be applied to the configuration."""
     return HashellError(ObjectFault(message=message, hint=hint))
 
 
-def no_node(name: str, helps: str) -> HashellError:
+def unknown_node_error(name: str, helps: str) -> HashellError:
     """Return the error for an unknown node name, with `helps` as its hint."""
     return HashellError(NoNode(node=name, message=f"node {name} does not exist", hint=helps))
 
@@ -147,7 +147,7 @@ class Cib:
         if name == "fencing_topology":
             return self.configuration.find("fencing-topology")
         known = self._seen.get(name)
-        if known is not None and known.tag != "node" and known.get("id") == name and self._holds(known):
+        if known is not None and known.tag != "node" and known.get("id") == name and self._is_attached(known):
             return known
         self._seen = self.by_name()
         return self._seen.get(name)
@@ -157,7 +157,7 @@ class Cib:
         objects = sorted(self.objects(), key=lambda element: element.tag == "node")
         return {object_id(element): element for element in reversed(objects)}
 
-    def _holds(self, element: Element) -> bool:
+    def _is_attached(self, element: Element) -> bool:
         """Return whether the element is still in the document."""
         above: Element | None = element
         while above is not None and above is not self.root:
@@ -172,7 +172,7 @@ class Cib:
         """Return the object with this name. Raises HashellError(NoSuchObject)."""
         element = self.find(name)
         if element is None:
-            near = nearest(name, map(object_id, self.objects()))
+            near = closest_match(name, map(object_id, self.objects()))
             raise HashellError(NoSuchObject(name=name, near=near))
         return element
 
@@ -195,7 +195,7 @@ class Cib:
         if found is not None:
             return found
         if name not in self.node_names():
-            raise no_node(name, hint(name, self.node_names()))
+            raise unknown_node_error(name, unknown_node_hint(name, self.node_names()))
         return etree.Element("node", id=name, type="remote", uname=name)
 
     def remote_node(self, name: str) -> RemoteNode | None:
@@ -228,11 +228,11 @@ class Cib:
             if element.get("id") == name:
                 return element
             known.append(element.get("id", ""))
-        near = nearest(name, known)
+        near = closest_match(name, known)
         hint = f"did you mean '{near}'?" if near else "`resource status` lists all resources"
         raise HashellError(NoResource(message=f"resource {name} does not exist", hint=hint))
 
-    def untagged(self, names: list[str]) -> list[str]:
+    def expand_tags(self, names: list[str]) -> list[str]:
         """Replace tag names with the ids of the tagged resources, and remove duplicates."""
         found: list[str] = []
         for name in names:
@@ -240,7 +240,7 @@ class Cib:
             found += [name] if tag is None else [ref.get("id", "") for ref in tag.findall("obj_ref")]
         return list(dict.fromkeys(found))
 
-    def acted_on(self, name: str) -> Element:
+    def command_target(self, name: str) -> Element:
         """Return the element that a resource command applies to: the parent clone or bundle, else the resource.
 
         A group member is returned itself even if the group is cloned, so that the other members are unaffected. Raises

@@ -11,9 +11,9 @@ from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.lines import logical_lines
 from hashell.grammar.parser import CrmParser
-from hashell.grammar.plain import says_all
+from hashell.grammar.plain import is_round_trip_safe
 from hashell.grammar.render import render, xml_text
-from hashell.grammar.render_parts import Rendered, Style
+from hashell.grammar.render_parts import RenderedStatement, Style
 from hashell.grammar.tree import CHILD_REF, SECTIONS, attributes, detach, keyword_of, keyword_of_xml
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS
@@ -86,7 +86,7 @@ class Configuration(Cib):
         keyword = keyword_of(element)
         rendered = render_in_place(bare, element, style, keyword)
         self._name_agent(rendered, element)
-        if not self._faithful(element, bare, keyword, style):
+        if not self._survives_round_trip(element, bare, keyword, style):
             whole = self.normalised(element, members=True)
             for comment in [c for c in whole if not one_line and isinstance(c, etree._Comment)]:
                 whole.remove(comment)  # printed above the statement instead
@@ -101,7 +101,7 @@ class Configuration(Cib):
             return " ".join(lines.split(" \\\n")) if one_line else "\n".join([*rendered.comments, lines])
         return rendered.one_line() if one_line else rendered.pretty()
 
-    def _name_agent(self, rendered: Rendered, element: Element) -> None:
+    def _name_agent(self, rendered: RenderedStatement, element: Element) -> None:
         """Write the provider out where the bare name would be read back as another agent."""
         kind = element.get("type", "")
         if element.get("provider") != "heartbeat" or element.get("class") != "ocf" or element.get("template"):
@@ -123,11 +123,11 @@ class Configuration(Cib):
                 bare.append(child if members else etree.Element(CHILD_REF, id=child.get("id", "")))
         return bare
 
-    def _faithful(self, element: Element, bare: Element, keyword: str, style: Style) -> bool:
+    def _survives_round_trip(self, element: Element, bare: Element, keyword: str, style: Style) -> bool:
         """Return whether rendering an object and parsing the text reproduces the object."""
         if b"&#13;" in etree.tostring(bare):  # only XML can escape a carriage return
             return False
-        if not style.referenced and says_all(bare):
+        if not style.referenced and is_round_trip_safe(bare):
             return True
         plain = Style(referenced=style.referenced)
         try:
@@ -151,7 +151,7 @@ class Configuration(Cib):
             return False
         if bare.find(".//expression[@value-source='literal']") is not None:
             return False
-        return _same(bare, again, keyword in ("fencing_topology",))
+        return _are_equal(bare, again, keyword in ("fencing_topology",))
 
     # -- show ----------------------------------------------------------------------------------------------
 
@@ -198,7 +198,7 @@ class Configuration(Cib):
         return [self.top_of(e) for e in elements]
 
 
-def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> Rendered:
+def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
     """Render the normalized copy `bare`, or the attached `element` for a fencing topology, which needs the nodes."""
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 
@@ -210,7 +210,7 @@ def _attributes(element: Element, ignore_id: bool) -> dict[str, str]:
     return attrs
 
 
-def _same(one: Element, other: Element, ignore_id: bool = False) -> bool:
+def _are_equal(one: Element, other: Element, ignore_id: bool = False) -> bool:
     """Return whether two trees are equal, ignoring the order of children except in resource sets."""
     if one.tag != other.tag or _attributes(one, ignore_id) != _attributes(other, ignore_id):
         return False
@@ -219,9 +219,9 @@ def _same(one: Element, other: Element, ignore_id: bool = False) -> bool:
     if len(left) != len(right):
         return False
     if one.tag == "resource_set":
-        return all(_same(a, b) for a, b in zip(left, right))
+        return all(_are_equal(a, b) for a, b in zip(left, right))
     for child in left:
-        match = next((c for c in right if _same(child, c, ignore_id)), None)
+        match = next((c for c in right if _are_equal(child, c, ignore_id)), None)
         if match is None:
             return False
         right.remove(match)

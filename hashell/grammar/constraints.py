@@ -18,11 +18,11 @@ from hashell.grammar.terminals import (
     fail,
     identifier,
     mark,
+    require_end,
     resource_id,
     score_attribute,
     score_word,
     split_marks,
-    whole,
     word,
 )
 from hashell.grammar.tree import Elem
@@ -226,19 +226,19 @@ def _constraint_id(what: str) -> Parser:
 
 def colocation() -> Parser:
     body = _constraint_id("colocation") - (mark("score", score_word()) - pp.OneOrMore(set_tokens()))
-    return whole(body.set_parse_action(_colocation), "a resource")
+    return require_end(body.set_parse_action(_colocation), "a resource")
 
 
 def order() -> Parser:
     kind = score_word().add_parse_action(lambda s, loc, t: Mark("kind", f"{t[0]}@{loc}"))
     body = _constraint_id("order") - (pp.Opt(kind) - pp.OneOrMore(set_tokens()))
-    return whole(body.set_parse_action(_order), "a resource")
+    return require_end(body.set_parse_action(_order), "a resource")
 
 
 def rsc_ticket() -> Parser:
     ticket = word(rf"[^{SEP}:]+:", "<ticket>:").set_parse_action(lambda t: Mark("ticket", t[0][:-1]))
     body = _constraint_id("ticket constraint") - (ticket - pp.OneOrMore(set_tokens()))
-    return whole(body.set_parse_action(_ticket), "a resource")
+    return require_end(body.set_parse_action(_ticket), "a resource")
 
 
 def _brace_set(text: str, loc: int, tokens: Any) -> Mark:
@@ -292,4 +292,4 @@ def location() -> Parser:
     node = mark("score", score_word()) - mark("node", word(rf"[^{SEP}={{}}]+", "a node name"))
     preference = (node + pp.ZeroOrMore(late) | pp.OneOrMore(rule())).set_name("<score>: <node>, or rule …")
     body = _constraint_id("location constraint") - target - pp.ZeroOrMore(attribute) - preference
-    return whole(body.set_parse_action(_location), "rule, role= or the end of the statement")
+    return require_end(body.set_parse_action(_location), "rule, role= or the end of the statement")

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
 from hashell.model.inputlimits import MAX_ERRORS
-from hashell.model.secrets import cover_secret_argument, covered
+from hashell.model.secrets import redact_keeping_columns, redact_secret_argument
 
 # Number of characters shown around the error position in a very long line.
 _EXCERPT = 160
@@ -22,8 +22,8 @@ class SourceDiagnostic(Diagnostic):
         head = super().__str__()
         if not self.source or self.place is None or not self.place.column:
             return head
-        source = cover_secret_argument(self.source.expandtabs(1), keep_length=True)
-        whole, at = covered(source), self.place.column - 1
+        source = redact_secret_argument(self.source.expandtabs(1), keep_length=True)
+        whole, at = redact_keeping_columns(source), self.place.column - 1
         start = max(0, at - _EXCERPT // 2) if len(whole) > 2 * _EXCERPT else 0
         end = start + _EXCERPT if len(whole) > 2 * _EXCERPT else len(whole)
         shown = ("…" if start else "") + printable(whole[start:end]) + ("…" if end < len(whole) else "")
@@ -43,7 +43,7 @@ class SyntaxFault(SourceDiagnostic):
     helps = "{hint}"
 
     def text(self) -> str:
-        after = f", found '{covered(self.found)}'" if self.found else ", found the end of the line"
+        after = f", found '{redact_keeping_columns(self.found)}'" if self.found else ", found the end of the line"
         return f"{self.statement}: expected {self.expected}{after}"
 
 

@@ -11,7 +11,7 @@ Element = etree._Element
 _MEMBERS = ("primitive", "group", "clone", "master", "bundle")
 
 
-def dot_of(config: Configuration) -> str:
+def render_dot_graph(config: Configuration) -> str:
     """Return the configuration as a dot graph. Orders are solid arrows, colocations dashed, locations dotted."""
     lines = ["digraph configuration {", "\tcompound=true; rankdir=LR;", "\tnode [shape=box, style=rounded];"]
     for element in config.section("resources"):

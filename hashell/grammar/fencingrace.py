@@ -12,14 +12,14 @@ _DELAYS = ("pcmk_delay_base", "pcmk_delay_max", "delay")
 _NO_SWITCH = ("fence_watchdog", "fence_lease", "fence_kdump", "fence_scsi", "fence_mpath")
 
 
-# Warning and hint for when `fence_at_once` is true.
+# Warning and hint for when `has_fence_race` is true.
 RACE = (
     "no fencing device has a delay: two nodes that lose contact may fence each other",
     "`resource param DEVICE set pcmk_delay_base 10s` lets the target node of DEVICE survive",
 )
 
 
-def fence_at_once(cib: Cib) -> bool:
+def has_fence_race(cib: Cib) -> bool:
     """Return whether power fencing is active without any delay, so that two nodes could fence each other."""
     devices = [
         device for device in find_fence_devices(cib.query) if not device.stopped and device.agent not in _NO_SWITCH

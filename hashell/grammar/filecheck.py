@@ -19,12 +19,12 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.lines import Word
 from hashell.grammar.parser import CrmParser
-from hashell.grammar.schema_rules import schema_faults
-from hashell.grammar.selection import changed
+from hashell.grammar.schema_rules import find_schema_errors
+from hashell.grammar.selection import find_changed_objects
 from hashell.grammar.tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.inputlimits import MAX_ERRORS
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 from hashell.model.schema import BadId, DuplicateId
 
 _QUOTED = re.compile(r"[\"']([^\"']+)[\"']")
@@ -70,13 +70,13 @@ def check_text(
         return found
     before = Configuration(etree.fromstring(_EMPTY.format(schema)) if into is None else into, agents, parser)
     config = Configuration(before.root, agents, parser)
-    statements = _distinct(outcome.statements)
+    statements = _drop_duplicates(outcome.statements)
     found += _unknown_names(statements, before, alone=into is None)
     statements = _apply(config, statements, found)
     found += [note for note in config.notes if note.place is not None]
     places = {(s.is_node, s.id or s.keyword): s for s in statements}
-    for finding in [*schema_faults(config), *check(config, changed(config, before))]:
-        located = _located(finding, places, config)
+    for finding in [*find_schema_errors(config), *check(config, find_changed_objects(config, before))]:
+        located = _add_location(finding, places, config)
         if located is not None:
             found.append(located)
     distinct = {(str(each.place), _order(each), each.code, each.text()): each for each in found}
@@ -96,7 +96,7 @@ def _order(finding: Diagnostic) -> tuple[int, int]:
     return (place.line, place.column) if place is not None and place.line else (1 << 30, 0)
 
 
-def _distinct(statements: Sequence[Statement]) -> list[Statement]:
+def _drop_duplicates(statements: Sequence[Statement]) -> list[Statement]:
     """Return the statements without duplicate definitions, which the parser has already reported."""
     seen: dict[tuple[bool, str], Statement] = {}
     return [s for s in statements if not s.id or seen.setdefault((s.is_node, s.id), s) is s]
@@ -138,12 +138,12 @@ def _unknown_names(statements: list[Statement], before: Cib, *, alone: bool) -> 
         for name in _names(statement.element):
             if name not in known:
                 candidates = known if len(found) < MAX_ERRORS else ()  # a suggestion compares with every id
-                found.append(_unknown(statement, name, candidates, "resource", alone))
+                found.append(_report_unknown_name(statement, name, candidates, "resource", alone))
                 if statement.element.tag in ("group", "clone", "master", "bundle"):
                     _drop_member(statement, name, statements)
         node = statement.element.get("node")
         if nodes and node and statement.element.tag == "rsc_location" and node not in nodes:
-            found.append(_unknown(statement, node, nodes, "node", alone))
+            found.append(_report_unknown_name(statement, node, nodes, "node", alone))
     return found
 
 
@@ -163,8 +163,10 @@ def _drop_member(statement: Statement, name: str, statements: list[Statement]) -
         statements.remove(statement)
 
 
-def _unknown(statement: Statement, name: str, known: Collection[str], kind: str, alone: bool) -> FileFinding:
-    near = nearest(name, known)
+def _report_unknown_name(
+    statement: Statement, name: str, known: Collection[str], kind: str, alone: bool
+) -> FileFinding:
+    near = closest_match(name, known)
     message = f"{statement.id or statement.keyword}: {kind} {name} " + (
         "is not defined in this file" if alone else "does not exist"
     )
@@ -174,7 +176,7 @@ def _unknown(statement: Statement, name: str, known: Collection[str], kind: str,
         else "define it in this file or before loading it"
     )
     word = _word_of(statement, name)
-    return _said_at(
+    return _make_finding(
         FileWarning if alone or kind == "node" else FileFinding,
         statement,
         word,
@@ -201,12 +203,12 @@ def _word_of(statement: Statement, text: str) -> Word | None:
 # -- source locations ---------------------------------------------------------------------------------------------
 
 
-def _located(
+def _add_location(
     finding: Diagnostic, places: dict[tuple[bool, str], Statement], config: Configuration
 ) -> Diagnostic | None:
     """Add a source location to a diagnostic. Return None if it does not apply to a single file."""
     if not isinstance(finding, CheckError):
-        return _structural(finding, places.values())
+        return _locate_id_error(finding, places.values())
     if not finding.owner:
         return finding if finding.severity is Severity.WARNING else None
     if _ELSEWHERE.match(finding.message):
@@ -225,10 +227,12 @@ def _located(
     if word is None and "resource agent" in finding.message and len(statement.words) > 2:
         word = statement.words[2]
     kind = FileWarning if finding.severity is Severity.WARNING else FileFinding
-    return _said_at(kind, statement, word, finding.text(), finding.remedy())
+    return _make_finding(kind, statement, word, finding.text(), finding.remedy())
 
 
-def _said_at(kind: type[FileFinding], statement: Statement, word: Word | None, message: str, hint: str) -> FileFinding:
+def _make_finding(
+    kind: type[FileFinding], statement: Statement, word: Word | None, message: str, hint: str
+) -> FileFinding:
     """Create a diagnostic that points at `word`, or at the statement if `word` is None."""
     return kind(
         place=word.place if word else statement.place,
@@ -252,10 +256,10 @@ def _statement_of(owner: str, places: dict[tuple[bool, str], Statement], config:
     return places.get((False, keyword))
 
 
-def _structural(finding: Diagnostic, statements: Collection[Statement]) -> Diagnostic:
+def _locate_id_error(finding: Diagnostic, statements: Collection[Statement]) -> Diagnostic:
     """Locate an invalid or duplicate id error at the last statement that contains the id."""
     if isinstance(finding, BadId | DuplicateId):
         for statement in reversed(list(statements)):
             if (word := _word_of(statement, finding.ident)) is not None:
-                return _said_at(FileFinding, statement, word, finding.text(), finding.remedy())
+                return _make_finding(FileFinding, statement, word, finding.text(), finding.remedy())
     return finding

@@ -40,16 +40,16 @@ def format_text(text: str, parser: CrmParser | None = None) -> str:
     number = 1
     for line in logical_lines(text):
         first, last = min(line.sources), max(line.sources)
-        _between(raw, number, first, out)
+        _copy_comments(raw, number, first, out)
         out += _statement(line, raw[first - 1 : last], parser)
         number = last + 1
-    _between(raw, number, len(raw) + 1, out)
+    _copy_comments(raw, number, len(raw) + 1, out)
     while out and not out[-1]:
         out.pop()
     return "\n".join(out) + "\n" if out else ""
 
 
-def _between(raw: list[str], start: int, end: int, out: list[str]) -> None:
+def _copy_comments(raw: list[str], start: int, end: int, out: list[str]) -> None:
     """Copy the comments and blank lines between statements to `out`, collapsing repeated blank lines."""
     for line in raw[start - 1 : end - 1]:
         stripped = line.strip()
@@ -66,14 +66,14 @@ def _statement(line: LogicalLine, raw: list[str], parser: CrmParser) -> list[str
         words = split_words(line)
         lines = layout(before.keyword, words)
         again = logical_lines("\n".join(lines))
-        if len(again) == 1 and _same(before, parser.parse_line(again[0])):
+        if len(again) == 1 and _are_equal(before, parser.parse_line(again[0])):
             return lines
     except HashellError:
         pass
     return kept
 
 
-def _same(one: Statement, other: Statement) -> bool:
+def _are_equal(one: Statement, other: Statement) -> bool:
     return one.keyword == other.keyword and etree.tostring(one.element) == etree.tostring(other.element)
 
 
@@ -107,10 +107,10 @@ def layout(keyword: str, words: list[Word]) -> list[str]:
             rows[-1] = ["\t" + written]
         else:
             rows[-1].append(written)
-    return _joined(rows, keyword)
+    return _join_rows(rows, keyword)
 
 
-def _joined(rows: list[list[str]], keyword: str) -> list[str]:
+def _join_rows(rows: list[list[str]], keyword: str) -> list[str]:
     if keyword in _SETS and len(rows) == 2 and len(rows[0]) == 1:
         return [" ".join([*rows[0], *rows[1]])]
     lines = [" ".join(row) for row in rows]
@@ -125,11 +125,11 @@ def _in_rule(row: list[str]) -> bool:
 def _word(text: str) -> str:
     match = _PAIR.match(text)
     if match and not _SAFE.match(text):
-        return f"{match[1]}={_quoted(match[2])}"
+        return f"{match[1]}={_double_quote(match[2])}"
     if match:
         return f"{match[1]}={quote(match[2])}"
-    return text if _SAFE.match(text) else _quoted(text)
+    return text if _SAFE.match(text) else _double_quote(text)
 
 
-def _quoted(text: str) -> str:
+def _double_quote(text: str) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'

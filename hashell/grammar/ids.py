@@ -93,7 +93,7 @@ def _walk(element: etree._Element, prefix: str, store: IdStore, old: etree._Elem
             ident = old.get("id", "")
             store.add(ident)
         else:
-            ident = element.get("uname") or store.new(_generated(element, prefix))
+            ident = element.get("uname") or store.new(_derive_id(element, prefix))
         element.set("id", ident)
     if tag == "node" and element.get("uname"):
         prefix = element.get("uname", "")
@@ -118,7 +118,7 @@ def _match(element: etree._Element, candidates: list[etree._Element]) -> etree._
     return None
 
 
-def _generated(element: etree._Element, prefix: str) -> str:
+def _derive_id(element: etree._Element, prefix: str) -> str:
     if prefix.isdigit() and element.tag != "node":
         prefix = f"num-{prefix}"
     if element.tag == "nvpair":

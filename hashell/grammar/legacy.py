@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import LegacyConverted, LegacyDropped
-from hashell.grammar.omitted import LEGACY_ROLES, statement_fault
+from hashell.grammar.omitted import LEGACY_ROLES, statement_error
 from hashell.grammar.tree import DEFAULT_SET_IDS, Statement, detach
 from hashell.lightclass import replace
 from hashell.model.clusteroptions import PROPERTIES
@@ -172,7 +172,7 @@ def _move_to_defaults(
     typed, value = pair.get("name", ""), pair.get("value", "")
     section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]
     if not _is_unconditional(statement.element):
-        raise statement_fault(statement, f"cannot convert {typed} under a rule", f"set {name} in {section} instead")
+        raise statement_error(statement, f"cannot convert {typed} under a rule", f"set {name} in {section} instead")
     detach(pair)
     given = [each.element for each in statements if each.keyword == section and _is_unconditional(each.element)]
     stored = list(filter(_is_unconditional, cib.configuration.iterfind(f"{section}/meta_attributes")))

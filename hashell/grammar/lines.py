@@ -144,7 +144,7 @@ def split_words(line: LogicalLine) -> list[Word]:
             i = bare.end()
             continue
         start = bare.start(1) if bare is not None else i
-        value, i = _one_word(line, start)
+        value, i = _read_word(line, start)
         words.append(Word(value, line, start, i - start))
     return words
 
@@ -154,7 +154,7 @@ _BARE = re.compile(r"\S+")
 _PLAIN = re.compile(r"""\s*([^\s'"\\]*)""")
 
 
-def _one_word(line: LogicalLine, i: int) -> tuple[str, int]:
+def _read_word(line: LogicalLine, i: int) -> tuple[str, int]:
     text, size, out = line.text, len(line.text), []
     while i < size and not text[i].isspace():
         char = text[i]
@@ -162,7 +162,7 @@ def _one_word(line: LogicalLine, i: int) -> tuple[str, int]:
             out.append(text[i + 1 : i + 2])
             i += 2
         elif char in "'\"":
-            piece, i = _quoted(line, i)
+            piece, i = _read_quoted(line, i)
             out.append(piece)
         else:
             out.append(char)
@@ -170,7 +170,7 @@ def _one_word(line: LogicalLine, i: int) -> tuple[str, int]:
     return "".join(out), min(i, size)
 
 
-def _quoted(line: LogicalLine, i: int) -> tuple[str, int]:
+def _read_quoted(line: LogicalLine, i: int) -> tuple[str, int]:
     text, quote, start, out = line.text, line.text[i], i, []
     i += 1
     while i < len(text) and text[i] != quote:

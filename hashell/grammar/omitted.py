@@ -15,7 +15,7 @@ Element = etree._Element
 LEGACY_ROLES = {"Master": "Promoted", "Slave": "Unpromoted"}
 
 
-def statement_fault(statement: Statement, message: str, hint: str = "") -> HashellError:
+def statement_error(statement: Statement, message: str, hint: str = "") -> HashellError:
     return HashellError(
         StatementFault(
             place=statement.place, source=statement.source, statement=statement.keyword, message=message, hint=hint
@@ -23,7 +23,7 @@ def statement_fault(statement: Statement, message: str, hint: str = "") -> Hashe
     )
 
 
-def complete(config: Configuration, statement: Statement, element: Element, *, typed: bool) -> None:
+def fill_defaults(config: Configuration, statement: Statement, element: Element, *, typed: bool) -> None:
     if element.get("provider") == "":
         element.set("provider", resolve_provider(config.agents, element.get("type", "")))
     if statement.words and config.has_legacy_roles:
@@ -39,7 +39,7 @@ def complete(config: Configuration, statement: Statement, element: Element, *, t
     if statement.keyword in PROPERTY_LIKE:
         for pair in element.findall("nvpair"):
             if pair.get("value") == "":
-                raise statement_fault(
+                raise statement_error(
                     statement,
                     f"an empty value for {pair.get('name')} is not allowed",
                     "to remove a property use `edit`",
@@ -55,7 +55,7 @@ def _use_legacy_roles(element: Element) -> None:
                 inner.set(name, table[value])
 
 
-def name_parameters(config: Configuration, element: Element) -> None:
+def normalize_parameter_names(config: Configuration, element: Element) -> None:
     """Rename a parameter `foo-bar` to `foo_bar` if the agent knows only the latter."""
     if element.tag not in ("primitive", "template") or not config.query.agent(element).type:
         return

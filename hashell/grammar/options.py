@@ -17,8 +17,8 @@ from hashell.grammar.terminals import (
     idref_words,
     mark,
     nvpair,
+    require_end,
     split_marks,
-    whole,
     word,
 )
 from hashell.grammar.tree import Elem
@@ -45,7 +45,7 @@ def node() -> Parser:
     )
     first = pp.Opt(set_body("instance_attributes", one_rule, first=True))
     body = pp.Opt(id_words() | number) + (name - (pp.Opt(description()) + first + pp.ZeroOrMore(sets)))
-    return whole(body.set_parse_action(_node), "attributes or utilization")
+    return require_end(body.set_parse_action(_node), "attributes or utilization")
 
 
 def _property(tag: str) -> Any:
@@ -61,7 +61,7 @@ def property_set(tag: str) -> Parser:
     colon = word(r"[\w.-]+:", "ID:").set_parse_action(lambda t: Mark("id", t[0][:-1]))
     head = pp.Opt(id_words() | idref_words() | colon)
     body = head + pp.ZeroOrMore(rule()) + pp.ZeroOrMore(nvpair())
-    return whole(body.set_parse_action(_property(tag)), "name=value")
+    return require_end(body.set_parse_action(_property(tag)), "name=value")
 
 
 def tag() -> Parser:
@@ -72,7 +72,7 @@ def tag() -> Parser:
         marks, elements = split_marks(tokens)
         return Elem("tag", {"id": marks["name"]}, elements)
 
-    return whole((name - pp.OneOrMore(reference)).set_parse_action(action), "the id of an object")
+    return require_end((name - pp.OneOrMore(reference)).set_parse_action(action), "the id of an object")
 
 
 def _target_attrs(target: str) -> tuple[str, dict[str, str]]:
@@ -114,7 +114,7 @@ def fencing_topology() -> Parser:
     target = word(rf"attr:[^{SEP}=]+=[^{SEP}]+|pattern:[^{SEP}]+|[^{SEP}:]+:", "NODE:, attr:NAME=VALUE or pattern:RE")
     target.set_parse_action(lambda t: Mark("target", t[0]))
     devices = word(rf"[A-Za-z_][^{SEP}:=]*", "fencing devices").set_parse_action(lambda t: Mark("devices", t[0]))
-    return whole(pp.ZeroOrMore(target | devices).set_parse_action(_topology), "a fencing device or a target")
+    return require_end(pp.ZeroOrMore(target | devices).set_parse_action(_topology), "a fencing device or a target")
 
 
 def acl_members(tag_: str) -> Parser:
@@ -126,4 +126,4 @@ def acl_members(tag_: str) -> Parser:
         marks, elements = split_marks(tokens)
         return Elem(tag_, {"id": marks["name"]}, elements)
 
-    return whole((name - pp.OneOrMore(role)).set_parse_action(action), "the id of a role")
+    return require_end((name - pp.OneOrMore(role)).set_parse_action(action), "the id of a role")

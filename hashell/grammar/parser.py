@@ -21,7 +21,7 @@ from hashell.grammar.diagnostics import (
     diagnose_error_limit,
 )
 from hashell.grammar.lines import LogicalLine, Word, check_length, iter_lines, split_words
-from hashell.grammar.plain import read
+from hashell.grammar.plain import parse_simple_statement
 from hashell.grammar.tree import (
     CHILD_REF,
     CONTAINERS,
@@ -36,7 +36,7 @@ from hashell.grammar.tree import (
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.inputlimits import MAX_ERRORS
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 
 _MINIMUM = {"primitive": 2, "rsc_template": 2, "group": 2, "clone": 2, "ms": 2, "location": 2, "colocation": 2,
             "rsc_ticket": 2, "order": 2, "tag": 2, "alert": 2, "acl_target": 2, "acl_group": 2, "user": 2,
@@ -51,7 +51,7 @@ _CHILDREN_OF = {
 
 
 @dataclass
-class Outcome:
+class ParseResult:
     """The result of parsing a text: the valid statements and all diagnostics."""
 
     statements: list[Statement] = field(default_factory=list)
@@ -74,9 +74,9 @@ class CrmParser:
     def __init__(self) -> None:
         self._grammars: dict[str, Any] = {}
 
-    def parse_text(self, text: str, file: str = "") -> Outcome:
+    def parse_text(self, text: str, file: str = "") -> ParseResult:
         """Parse all statements in `text` without applying them, as for load, edit and filter."""
-        outcome = Outcome()
+        outcome = ParseResult()
         seen: dict[tuple[bool, str], Statement] = {}
         for line in iter_lines(text, file):
             if len(outcome.diagnostics) >= MAX_ERRORS:
@@ -128,7 +128,7 @@ class CrmParser:
         if head.text.lower() == "xml":
             return self._xml(" ".join(w.text for w in words[1:]), None, words)
         if not keyword:
-            near = nearest(head.text.lower(), KEYWORDS)
+            near = closest_match(head.text.lower(), KEYWORDS)
             raise HashellError(
                 UnknownStatement(place=head.place, source=head.source, width=head.width, word=head.text, near=near)
             )
@@ -151,7 +151,7 @@ class CrmParser:
 
     def _run(self, keyword: str, words: list[Word]) -> Elem:
         rest = words[1:]
-        plain = read(keyword, [w.text for w in rest])
+        plain = parse_simple_statement(keyword, [w.text for w in rest])
         if plain is not None:
             return plain
         import pyparsing as pp
@@ -163,7 +163,7 @@ class CrmParser:
         try:
             return self._grammar(keyword).parse_string(joined)[0]
         except pp.ParseBaseException as error:
-            raise HashellError(_syntax_fault(keyword, words[0], rest, texts, error)) from None
+            raise HashellError(_convert_syntax_error(keyword, words[0], rest, texts, error)) from None
 
     def _grammar(self, keyword: str) -> Any:
         if keyword not in self._grammars:
@@ -241,7 +241,7 @@ def _xml_object(element: etree._Element) -> tuple[etree._Element, str]:
     return element, keyword
 
 
-def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], error: Any) -> SyntaxFault:
+def _convert_syntax_error(keyword: str, head: Word, rest: list[Word], texts: list[str], error: Any) -> SyntaxFault:
     """Convert a pyparsing error into a diagnostic that names the offending word and what was expected."""
     offset, index = error.loc, 0
     for index, text in enumerate(texts):  # noqa: B007
@@ -259,7 +259,7 @@ def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], 
     place = word.place
     if at_end:
         place = type(place)(file=place.file, line=place.line, column=place.column + word.width + 1)
-    hint = "" if at_end else _meant(word.text, expected)
+    hint = "" if at_end else _suggest_word(word.text, expected)
     return SyntaxFault(
         place=place,
         source=word.source,
@@ -271,7 +271,7 @@ def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], 
     )
 
 
-def _meant(found: str, expected: str) -> str:
+def _suggest_word(found: str, expected: str) -> str:
     """Return a "did you mean" hint if the word resembles an expected one, else ''."""
     if expected.startswith(("<score>:", "<ticket>:")) and re.fullmatch(r"[\w+-]+", found) and "rule" not in expected:
         return f"did you mean '{found}:'?"
@@ -281,7 +281,7 @@ def _meant(found: str, expected: str) -> str:
         from hashell.grammar.rules import DATE_PARTS
 
         known = [*DATE_PARTS, "start", "end"]
-    near = nearest(name.lower(), known, 0.7)
+    near = closest_match(name.lower(), known, 0.7)
     return f"did you mean '{near}{equals}'?" if near and near != found.lower() else ""
 
 

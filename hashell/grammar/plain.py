@@ -1,7 +1,7 @@
 """Fast parser for simple statements that consist only of ids and name=value words.
 
 Most statements are of this kind, and are parsed here about 100 times faster than by pyparsing. For rules, scores,
-references, explicit ids and invalid input, `read` returns None, and the full grammar parses the statement and reports
+references, explicit ids and invalid input, `parse_simple_statement` returns None, and the full grammar parses the statement and reports
 any error. A test verifies that both parsers produce the same element.
 """
 
@@ -35,7 +35,7 @@ _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 _LABEL = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*:\Z")
 
 
-def read(keyword: str, words: list[str]) -> Elem | None:
+def parse_simple_statement(keyword: str, words: list[str]) -> Elem | None:
     """Parse the words after a statement's keyword, or return None if the full grammar is needed."""
     if keyword == "primitive":
         return _primitive(words)
@@ -172,10 +172,10 @@ _OWN = {
 }
 
 
-def says_all(element: Any) -> bool:
+def is_round_trip_safe(element: Any) -> bool:
     """Return True if an object is simple enough to be certain to survive rendering and parsing unchanged.
 
-    This holds for the objects that `read` handles. False means unknown.
+    This holds for the objects that `parse_simple_statement` handles. False means unknown.
     """
     own = _OWN.get(element.tag)
     if own is None or not own.issuperset(element.keys()) or not _ID.match(element.get("id", "") or "-"):

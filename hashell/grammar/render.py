@@ -11,7 +11,7 @@ from hashell.grammar import render_constraints as constraints
 from hashell.grammar.quoting import always_quote, name_value, quote
 from hashell.grammar.render_parts import (
     INNER,
-    Rendered,
+    RenderedStatement,
     Style,
     children,
     comments_of,
@@ -65,23 +65,23 @@ def _resource_lines(element: Element, style: Style) -> list[str]:
     return lines
 
 
-def _primitive(keyword: str, element: Element, style: Style) -> Rendered:
-    return Rendered(f"{keyword} {element.get('id')} {agent_text(element)}", _resource_lines(element, style))
+def _primitive(keyword: str, element: Element, style: Style) -> RenderedStatement:
+    return RenderedStatement(f"{keyword} {element.get('id')} {agent_text(element)}", _resource_lines(element, style))
 
 
 _CHILD_TAGS = ("primitive", "group", CHILD_REF)
 
 
-def _container(keyword: str, element: Element, style: Style) -> Rendered:
+def _container(keyword: str, element: Element, style: Style) -> RenderedStatement:
     names = [c.get("id", "") for c in children(element) if c.tag in _CHILD_TAGS]
     lines = description(element)
     for child in children(element):
         if child.tag in _SET_KEYWORDS:
             lines.append(set_line(_SET_KEYWORDS[child.tag], child, style))
-    return Rendered(" ".join([keyword, element.get("id", ""), *names]), lines)
+    return RenderedStatement(" ".join([keyword, element.get("id", ""), *names]), lines)
 
 
-def _bundle(keyword: str, element: Element, style: Style) -> Rendered:
+def _bundle(keyword: str, element: Element, style: Style) -> RenderedStatement:
     lines = description(element)
     for child in children(element):
         if child.tag in ("docker", "podman", "rkt"):
@@ -98,10 +98,10 @@ def _bundle(keyword: str, element: Element, style: Style) -> Rendered:
             lines.append(f"primitive {child.get('id')}")
         elif child.tag in _SET_KEYWORDS:
             lines.append(set_line(_SET_KEYWORDS[child.tag], child, style))
-    return Rendered(f"{keyword} {element.get('id')}", lines)
+    return RenderedStatement(f"{keyword} {element.get('id')}", lines)
 
 
-def _node(keyword: str, element: Element, style: Style) -> Rendered:
+def _node(keyword: str, element: Element, style: Style) -> RenderedStatement:
     ident, uname = element.get("id", ""), element.get("uname", "")
     head = keyword
     if ident and ident != uname:
@@ -113,27 +113,27 @@ def _node(keyword: str, element: Element, style: Style) -> Rendered:
         name = {"instance_attributes": "attributes", "utilization": "utilization"}.get(child.tag)
         if name:
             lines.append(set_line(name, child, style))
-    return Rendered(head, lines)
+    return RenderedStatement(head, lines)
 
 
-def _property(keyword: str, element: Element, style: Style) -> Rendered:
+def _property(keyword: str, element: Element, style: Style) -> RenderedStatement:
     if element.get("id-ref"):
-        return Rendered(f"{keyword} $id-ref={element.get('id-ref')}")
+        return RenderedStatement(f"{keyword} $id-ref={element.get('id-ref')}")
     lines = [rule_text(c, style) if c.tag == "rule" else nvpair_text(c, style) for c in children(element)]
-    return Rendered(f"{keyword} {element.get('id')}:", lines)
+    return RenderedStatement(f"{keyword} {element.get('id')}:", lines)
 
 
-def _tag(keyword: str, element: Element, style: Style) -> Rendered:
-    return Rendered(" ".join([keyword, element.get("id", ""), *(c.get("id", "") for c in children(element))]))
+def _tag(keyword: str, element: Element, style: Style) -> RenderedStatement:
+    return RenderedStatement(" ".join([keyword, element.get("id", ""), *(c.get("id", "") for c in children(element))]))
 
 
-def _acl_members(keyword: str, element: Element, style: Style) -> Rendered:
-    return Rendered(f"{keyword} {element.get('id')}", [c.get("id", "") for c in children(element)])
+def _acl_members(keyword: str, element: Element, style: Style) -> RenderedStatement:
+    return RenderedStatement(f"{keyword} {element.get('id')}", [c.get("id", "") for c in children(element)])
 
 
-def _user(keyword: str, element: Element, style: Style) -> Rendered:
+def _user(keyword: str, element: Element, style: Style) -> RenderedStatement:
     lines = [f"role:{c.get('id')}" if c.tag == "role_ref" else permission_text(c) for c in children(element)]
-    return Rendered(f"{keyword} {element.get('id')}", lines)
+    return RenderedStatement(f"{keyword} {element.get('id')}", lines)
 
 
 def permission_text(element: Element) -> str:
@@ -151,8 +151,8 @@ def permission_text(element: Element) -> str:
     return " ".join(words)
 
 
-def _role(keyword: str, element: Element, style: Style) -> Rendered:
-    return Rendered(
+def _role(keyword: str, element: Element, style: Style) -> RenderedStatement:
+    return RenderedStatement(
         f"{keyword} {element.get('id')}", description(element) + [permission_text(c) for c in children(element)]
     )
 
@@ -168,7 +168,7 @@ def _recipient(element: Element, style: Style, braces: bool) -> str:
     return " ".join(["to", *words])
 
 
-def _alert(keyword: str, element: Element, style: Style) -> Rendered:
+def _alert(keyword: str, element: Element, style: Style) -> RenderedStatement:
     lines = description(element)
     kinds = [c.tag for c in children(element)]
     late = "recipient" in kinds and any(
@@ -176,23 +176,23 @@ def _alert(keyword: str, element: Element, style: Style) -> Rendered:
     )
     for child in children(element):
         if child.tag == "select":
-            lines.append(" ".join(["select", *(_selected(c) for c in children(child))]))
+            lines.append(" ".join(["select", *(_render_selection(c) for c in children(child))]))
         elif child.tag == "recipient":
             lines.append(_recipient(child, style, late))
         else:
             name = {"instance_attributes": "attributes", "meta_attributes": "meta"}.get(child.tag, child.tag)
             lines.append(set_line(name, child, style))
-    return Rendered(f"{keyword} {element.get('id')} {quote(element.get('path', ''))}", lines)
+    return RenderedStatement(f"{keyword} {element.get('id')} {quote(element.get('path', ''))}", lines)
 
 
-def _selected(element: Element) -> str:
+def _render_selection(element: Element) -> str:
     name = element.tag.removeprefix("select_")
     if name != "attributes":
         return name
     return " ".join(["attributes", "{", *(c.get("name", "") for c in children(element)), "}"])
 
 
-def renderers() -> dict[str, Callable[[str, Element, Style], Rendered]]:
+def renderers() -> dict[str, Callable[[str, Element, Style], RenderedStatement]]:
     """Return the render function for each statement keyword."""
     return {
         "node": _node,
@@ -219,7 +219,7 @@ def renderers() -> dict[str, Callable[[str, Element, Style], Rendered]]:
     }
 
 
-def render(element: Element, style: Style, keyword: str = "") -> Rendered:
+def render(element: Element, style: Style, keyword: str = "") -> RenderedStatement:
     """Render an object as a statement. Details that the crm language cannot express are lost."""
     keyword = keyword or keyword_of(element)
     rendered = renderers()[keyword](keyword, element, style)

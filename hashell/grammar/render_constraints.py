@@ -8,7 +8,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.quoting import quote
-from hashell.grammar.render_parts import Rendered, Style, children, rule_text, score_text
+from hashell.grammar.render_parts import RenderedStatement, Style, children, rule_text, score_text
 from hashell.grammar.tree import attributes
 from hashell.model.values import integer
 
@@ -41,7 +41,7 @@ def _sets(element: Element, minimum: int = 2) -> list[str]:
     return words
 
 
-def location(keyword: str, element: Element, style: Style) -> Rendered:
+def location(keyword: str, element: Element, style: Style) -> RenderedStatement:
     words = [keyword, element.get("id", "")]
     sets = [c for c in children(element) if c.tag == "resource_set"]
     if sets:
@@ -58,7 +58,7 @@ def location(keyword: str, element: Element, style: Style) -> Rendered:
     if element.get("node") is not None:
         score = element.get("score", element.get("score-attribute", ""))
         words += [f"{score_text(score)}:", element.get("node", "")]
-    return Rendered(" ".join(words), [rule_text(c, style) for c in children(element) if c.tag == "rule"])
+    return RenderedStatement(" ".join(words), [rule_text(c, style) for c in children(element) if c.tag == "rule"])
 
 
 def _pair(element: Element, first: str, second: str, suffix: str) -> list[str]:
@@ -69,16 +69,16 @@ def _pair(element: Element, first: str, second: str, suffix: str) -> list[str]:
     return words
 
 
-def colocation(keyword: str, element: Element, style: Style) -> Rendered:
+def colocation(keyword: str, element: Element, style: Style) -> RenderedStatement:
     score = element.get("score", element.get("score-attribute", ""))
     words = [keyword, element.get("id", ""), f"{score_text(score)}:"]
     words += _pair(element, "rsc", "with-rsc", "role") if element.get("rsc") else _sets(element)
     if element.get("node-attribute"):
         words.append(f"node-attribute={element.get('node-attribute')}")
-    return Rendered(" ".join(words))
+    return RenderedStatement(" ".join(words))
 
 
-def order(keyword: str, element: Element, style: Style) -> Rendered:
+def order(keyword: str, element: Element, style: Style) -> RenderedStatement:
     words = [keyword, element.get("id", "")]
     if element.get("kind"):
         words.append(f"{element.get('kind')}:")
@@ -87,10 +87,10 @@ def order(keyword: str, element: Element, style: Style) -> Rendered:
     words += _pair(element, "first", "then", "action") if element.get("first") else _sets(element)
     if element.get("symmetrical"):
         words.append(f"symmetrical={element.get('symmetrical')}")
-    return Rendered(" ".join(words))
+    return RenderedStatement(" ".join(words))
 
 
-def rsc_ticket(keyword: str, element: Element, style: Style) -> Rendered:
+def rsc_ticket(keyword: str, element: Element, style: Style) -> RenderedStatement:
     words = [keyword, element.get("id", ""), f"{element.get('ticket', '')}:"]
     if element.get("rsc"):
         words.append(_member(element.get("rsc", ""), element.get("rsc-role")))
@@ -98,7 +98,7 @@ def rsc_ticket(keyword: str, element: Element, style: Style) -> Rendered:
         words += _sets(element, 1)
     if element.get("loss-policy"):
         words.append(f"loss-policy={element.get('loss-policy')}")
-    return Rendered(" ".join(words))
+    return RenderedStatement(" ".join(words))
 
 
 def _target(level: Element) -> str:
@@ -114,7 +114,7 @@ def _index(level: Element) -> int:
     return integer(text) if text.isdigit() else 0
 
 
-def fencing_topology(keyword: str, element: Element, style: Style) -> Rendered:
+def fencing_topology(keyword: str, element: Element, style: Style) -> RenderedStatement:
     """Render a fencing topology: one line if all nodes have the same levels, else one line per target."""
     targets: dict[str, list[Element]] = {}
     for level in children(element):
@@ -123,5 +123,5 @@ def fencing_topology(keyword: str, element: Element, style: Style) -> Rendered:
     root = element.getroottree().getroot()
     nodes = [n.get("uname", "") for n in root.findall("configuration/nodes/node")]
     if nodes and sorted(lines) == sorted(f"{n}:" for n in nodes) and len(set(lines.values())) == 1:
-        return Rendered(f"{keyword} {next(iter(lines.values()))}")
-    return Rendered(keyword, [f"{target} {devices}" for target, devices in lines.items()])
+        return RenderedStatement(f"{keyword} {next(iter(lines.values()))}")
+    return RenderedStatement(keyword, [f"{target} {devices}" for target, devices in lines.items()])

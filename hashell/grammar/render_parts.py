@@ -36,7 +36,7 @@ class Style:
 
 
 @dataclass
-class Rendered:
+class RenderedStatement:
     """A rendered statement: its first line, continuation lines and comments."""
 
     head: str

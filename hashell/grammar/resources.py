@@ -13,7 +13,6 @@ from hashell.grammar.terminals import (
     Mark,
     Parser,
     attribute_pair,
-    described,
     description,
     fail,
     id_words,
@@ -22,9 +21,10 @@ from hashell.grammar.terminals import (
     keyword,
     mark,
     nvpair,
+    require_end,
     resource_id,
     split_marks,
-    whole,
+    with_description,
     word,
 )
 from hashell.grammar.tree import CHILD_REF, Elem
@@ -112,7 +112,7 @@ def _resource(tag: str) -> Any:
     def action(text: str, loc: int, tokens: Any) -> Elem:
         marks, elements = split_marks(tokens)
         agent = {"template": marks["template"]} if "template" in marks else agent_attributes(marks["agent"])
-        attrs = described(marks, id=marks["name"], **agent)
+        attrs = with_description(marks, id=marks["name"], **agent)
         return Elem(tag, attrs, _gather(text, loc, elements))
 
     return action
@@ -129,12 +129,12 @@ def primitive() -> Parser:
     template = word(rf"@[^{SEP}=:]+", _AGENT).set_parse_action(lambda t: Mark("template", t[0][1:]))
     agent = template | _agent()
     body = name - agent + _resource_body(rule())
-    return whole(body.set_parse_action(_resource("primitive")), _BODY)
+    return require_end(body.set_parse_action(_resource("primitive")), _BODY)
 
 
 def rsc_template() -> Parser:
     body = mark("name", identifier("the id of the template")) - _agent() + _resource_body(rule())
-    return whole(body.set_parse_action(_resource("template")), _BODY)
+    return require_end(body.set_parse_action(_resource("template")), _BODY)
 
 
 def _container(tag: str) -> Any:
@@ -147,7 +147,7 @@ def _container(tag: str) -> Any:
                     raise fail(text, loc, f"child {token.value} only once in {tag} {marks['name']}")
                 children.append(token.value)
         refs = [Elem(CHILD_REF, {"id": child}) for child in children]
-        return Elem(tag, described(marks, id=marks["name"]), elements + refs)
+        return Elem(tag, with_description(marks, id=marks["name"]), elements + refs)
 
     return action
 
@@ -165,7 +165,7 @@ def container(tag: str) -> Parser:
         + pp.Opt(set_body("instance_attributes", one_rule, first=True))
         + pp.ZeroOrMore(sets)
     )
-    return whole(body.set_parse_action(_container(tag)), "description=, params or meta")
+    return require_end(body.set_parse_action(_container(tag)), "description=, params or meta")
 
 
 def _attributes(tag: str) -> Any:
@@ -183,7 +183,7 @@ def _attributes(tag: str) -> Any:
 
 def _bundle(tokens: Any) -> Elem:
     marks, elements = split_marks(tokens)
-    return Elem("bundle", described(marks, id=marks["name"]), elements)
+    return Elem("bundle", with_description(marks, id=marks["name"]), elements)
 
 
 def bundle() -> Parser:
@@ -201,4 +201,4 @@ def bundle() -> Parser:
     )
     clauses = pp.ZeroOrMore(parts | keyword_set("meta", "meta_attributes", rule()))
     body = mark("name", identifier("the id of the bundle")) - (pp.Opt(description()) + clauses)
-    return whole(body.set_parse_action(_bundle), "docker, podman, network, storage, meta or primitive")
+    return require_end(body.set_parse_action(_bundle), "docker, podman, network, storage, meta or primitive")

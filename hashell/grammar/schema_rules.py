@@ -14,8 +14,8 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
 from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic, Severity
-from hashell.model.schema import UnknownReference, problems
-from hashell.model.schema.shape import misshapen
+from hashell.model.schema import UnknownReference, find_cib_problems
+from hashell.model.schema.shape import find_element_errors
 
 Element = etree._Element
 
@@ -25,17 +25,17 @@ _ROLE_NAMES = ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"
 _DISCOVERY = ("always", "never", "exclusive")
 
 
-def schema_faults(config: Configuration) -> list[Diagnostic]:
+def find_schema_errors(config: Configuration) -> list[Diagnostic]:
     """Return all schema violations in document order."""
-    found: list[Diagnostic] = list(_structure(config))
+    found: list[Diagnostic] = list(_check_structure(config))
     version = config.schema_version
     named: list[str] = []
     for element in config.objects():
-        for message, hint in _object_faults(element, version):
+        for message, hint in _check_object(element, version):
             found.append(CheckError(owner=object_id(element), message=message, hint=hint))
             named.append(object_id(element))
     if not found or named:
-        for element, message, hint in misshapen(config.configuration, version):
+        for element, message, hint in find_element_errors(config.configuration, version):
             owner = _owner(element)
             if owner not in named:
                 found.append(CheckError(owner=owner, message=message, hint=hint))
@@ -50,8 +50,8 @@ def _owner(element: Element) -> str:
     return object_id(above) if above is not None else str(element.tag)
 
 
-def _structure(config: Configuration) -> Iterator[Diagnostic]:
-    for problem in problems(config.root):
+def _check_structure(config: Configuration) -> Iterator[Diagnostic]:
+    for problem in find_cib_problems(config.root):
         if isinstance(problem, UnknownReference):
             wanted = problem.attribute == "id-ref"
         else:
@@ -60,7 +60,7 @@ def _structure(config: Configuration) -> Iterator[Diagnostic]:
             yield problem
 
 
-def _object_faults(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
+def _check_object(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
     keyword = keyword_of(element)
     if keyword == "user" and version >= (2, 0):
         yield "old-style users are not part of this schema", "use acl_target"
@@ -69,22 +69,22 @@ def _object_faults(element: Element, version: tuple[int, int]) -> Iterator[tuple
     if keyword == "ms" and version >= (4, 0):
         yield "master resources are not part of this schema", f"use clone {object_id(element)} … meta promotable=true"
     if keyword == "location":
-        yield from _location(element, version)
+        yield from _check_location(element, version)
     if keyword == "colocation" and element.get("score-attribute") is not None:
         yield "a colocation needs a number or INFINITY as score", f"found {element.get('score-attribute')}"
-    for inner in _own(element):
-        yield from _element(inner, version)
+    for inner in _iter_own_elements(element):
+        yield from _check_element(inner, version)
 
 
-def _own(element: Element) -> Iterator[Element]:
+def _iter_own_elements(element: Element) -> Iterator[Element]:
     """Yield the element and its descendants, except nested resources."""
     yield element
     for child in element:
         if isinstance(child.tag, str) and child.tag not in ("primitive", "group"):
-            yield from _own(child)
+            yield from _iter_own_elements(child)
 
 
-def _location(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
+def _check_location(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
     if len(element.findall("rule")) > 1 and version >= (4, 0):
         yield "a location constraint has only one rule in this schema", "write one location for each rule"
     if element.get("score-attribute") is not None:
@@ -94,10 +94,10 @@ def _location(element: Element, version: tuple[int, int]) -> Iterator[tuple[str,
         yield f"resource-discovery cannot be '{discovery}'", f"expected one of {', '.join(_DISCOVERY)}"
 
 
-def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
+def _check_element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
     tag = element.tag
     if tag == "nvpair":
-        yield from _nvpair(element, version)
+        yield from _check_nvpair(element, version)
         return
     if tag == "op":
         if element.get("interval") is None and element.get("id-ref") is None:
@@ -115,13 +115,13 @@ def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, 
             yield "the type integer is not part of this schema", "use number"
     elif tag in ("rkt",) and version >= (4, 0):
         yield "rkt bundles are not part of this schema", "use podman or docker"
-    yield from _roles(element, version)
+    yield from _check_roles(element, version)
     for name in ("rsc-instance", "with-rsc-instance", "first-instance", "then-instance"):
         if element.get(name) is not None and version >= (4, 0):
             yield "single instances of clones cannot be named in this schema", "omit the instance number"
 
 
-def _nvpair(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
+def _check_nvpair(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
     if element.get("id-ref") is not None:
         if element.get("name") is not None and version >= (4, 0):
             yield "a reference to a value cannot have a name of its own", f"write @{element.get('id-ref')}"
@@ -133,7 +133,7 @@ def _nvpair(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, s
         yield f"{name} has no value", f"write {name}=VALUE; comments must be on their own line"
 
 
-def _roles(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
+def _check_roles(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
     if element.tag == "op":
         return
     for name in ("role", "rsc-role", "with-rsc-role"):

@@ -14,8 +14,8 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import NoSuchObject, ObjectFault
 from hashell.grammar.tree import KEYWORDS, REFERENCES, keyword_of
 from hashell.model.diagnostics import HashellError
-from hashell.model.misspelt import nearest
-from hashell.model.threeway import same
+from hashell.model.misspelt import closest_match
+from hashell.model.threeway import are_elements_equal
 
 Element = etree._Element
 
@@ -28,7 +28,7 @@ def select(config: Configuration, specs: list[str], original: Configuration | No
         if spec in ("and", "or"):
             joined = spec == "and"
             continue
-        found = _one(config, spec, original)
+        found = _match_selector(config, spec, original)
         if joined and groups:
             groups[-1].append(found)
         else:
@@ -44,7 +44,7 @@ def select(config: Configuration, specs: list[str], original: Configuration | No
     return chosen
 
 
-def _one(config: Configuration, spec: str, original: Configuration | None) -> list[Element]:
+def _match_selector(config: Configuration, spec: str, original: Configuration | None) -> list[Element]:
     objects = config.objects()
     kind, colon, value = spec.partition(":")
     if colon and kind == "type":
@@ -66,20 +66,20 @@ def _one(config: Configuration, spec: str, original: Configuration | None) -> li
         ]
         return [e for e in objects if object_id(e) in members]
     if colon and kind == "related":
-        return related(config, value)
+        return find_related_objects(config, value)
     if spec == "changed":
-        return changed(config, original) if original is not None else []
+        return find_changed_objects(config, original) if original is not None else []
     if any(c in spec for c in "*?"):
         found = [e for e in objects if fnmatch.fnmatchcase(object_id(e), spec)]
         if not found:
             raise HashellError(ObjectFault(message=f"no object matches {spec}", hint="`show` lists all objects"))
         return found
-    if config.find(spec) is None and nearest(spec, ["changed"], 0.8):
+    if config.find(spec) is None and closest_match(spec, ["changed"], 0.8):
         raise HashellError(NoSuchObject(name=spec, near="changed"))
     return [config.get(spec)]
 
 
-def related(config: Configuration, name: str) -> list[Element]:
+def find_related_objects(config: Configuration, name: str) -> list[Element]:
     """Return an object with its containers, constraints and tags; if no object has the name, match agent names."""
     objects = config.objects()
     target = config.find(name)
@@ -104,7 +104,10 @@ def related(config: Configuration, name: str) -> list[Element]:
 
 def changed_statements(config: Configuration, original: Configuration) -> list[str]:
     """Return the names of added, removed or modified objects. A change to a member does not count for its group."""
-    names = [object_id(element) for element in [*changed(config, original), *changed(original, config)]]
+    names = [
+        object_id(element)
+        for element in [*find_changed_objects(config, original), *find_changed_objects(original, config)]
+    ]
     now, before = _render_statements(config, names), _render_statements(original, names)
     return [name for name in dict.fromkeys(names) if now.get(name) != before.get(name)]
 
@@ -114,20 +117,20 @@ def _render_statements(config: Configuration, names: list[str]) -> dict[str, str
     return {name: config.text_of(objects[name], style) for name in names if name in objects}
 
 
-def changed(config: Configuration, original: Configuration) -> list[Element]:
+def find_changed_objects(config: Configuration, original: Configuration) -> list[Element]:
     """Return the objects that are new or differ from the original."""
     before = original.by_name()
-    return [element for element in config.objects() if not same(before.get(object_id(element)), element)]
+    return [element for element in config.objects() if not are_elements_equal(before.get(object_id(element)), element)]
 
 
-def left_alone(config: Configuration, original: Configuration) -> list[Element]:
+def find_indirectly_affected(config: Configuration, original: Configuration) -> list[Element]:
     """Return the unchanged resources whose container or constraint was modified or removed."""
     names: dict[str, None] = {}
-    for element in changed(original, config):
+    for element in find_changed_objects(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))
         names |= dict.fromkeys(element.get(name, "") for name in REFERENCES)
         names |= dict.fromkeys(original.query.set_members(element))
     if not names:
         return []
     before, now = original.by_name(), config.by_name()
-    return [now[name] for name in names if name and name in now and same(before.get(name), now[name])]
+    return [now[name] for name in names if name and name in now and are_elements_equal(before.get(name), now[name])]

@@ -9,20 +9,20 @@ from lxml import etree
 from hashell.grammar.sentences.links import Link
 
 
-def around(element: etree._Element) -> set[str]:
+def ids_with_ancestors(element: etree._Element) -> set[str]:
     """Return the ids of a resource and of the group and clone that contain it."""
     return {each.get("id", "") for each in (element, *element.iterancestors("group", "clone", "master"))}
 
 
-def is_first(one: etree._Element, other: etree._Element, links: Iterable[Link]) -> bool:
+def starts_before(one: etree._Element, other: etree._Element, links: Iterable[Link]) -> bool:
     """Return whether `one` always starts before `other`."""
     group = one.getparent()
     if group is not None and group.tag == "group" and group is other.getparent():
         return group.index(one) < group.index(other)
-    return leads(links, "after", around(one), around(other))
+    return has_constraint_path(links, "after", ids_with_ancestors(one), ids_with_ancestors(other))
 
 
-def leads(links: Iterable[Link], relation: str, first: set[str], then: set[str]) -> bool:
+def has_constraint_path(links: Iterable[Link], relation: str, first: set[str], then: set[str]) -> bool:
     """Return whether a chain of `relation` constraints leads from a resource in `first` to one in `then`."""
     following = [link for link in links if link.relation == relation]
     reached, new = set(first), set(first)

@@ -157,12 +157,12 @@ def split_marks(tokens: Any) -> tuple[dict[str, str], list[Elem]]:
     return marks, elements
 
 
-def described(marks: Mapping[str, str], **attributes: str) -> dict[str, str]:
+def with_description(marks: Mapping[str, str], **attributes: str) -> dict[str, str]:
     """Return `attributes`, plus the parsed description if there is one."""
     return {**attributes, "description": marks["description"]} if "description" in marks else attributes
 
 
-def whole(parser: Parser, leftover: str) -> Parser:
+def require_end(parser: Parser, leftover: str) -> Parser:
     """Require `parser` to consume the whole statement. `leftover` is the "expected" text if words remain."""
     end = pp.Regex(rf"[{SEP}]*\Z").set_whitespace_chars("").set_name(leftover)
     return parser + end.suppress()

@@ -30,13 +30,13 @@ class Elem:
     def to_xml(self) -> etree._Element:
         element = etree.Element(self.tag, self._safe_attrs())
         for child in self.children:
-            child._below(element)
+            child._append_to(element)
         return element
 
-    def _below(self, parent: etree._Element) -> None:
+    def _append_to(self, parent: etree._Element) -> None:
         element = etree.SubElement(parent, self.tag, self._safe_attrs())
         for child in self.children:
-            child._below(element)
+            child._append_to(element)
 
     def _safe_attrs(self) -> dict[str, str]:
         if not any(map(_UNFIT.search, self.attrs.values())):

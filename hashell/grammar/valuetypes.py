@@ -47,7 +47,7 @@ META: Mapping[str, ValueType] = {
 
 
 @dataclass(frozen=True, slots=True)
-class ValueFault:
+class InvalidSetting:
     """An invalid `value` for the setting `name`. `subject` is the name with its context, for messages.
 
     sure: the value certainly does not work. refused: the schema rejects it too.
@@ -64,34 +64,36 @@ class ValueFault:
         return f"{self.subject} cannot be '{self.value}'"
 
 
-def attribute_faults(element: Element) -> Iterator[ValueFault]:
+def find_invalid_attributes(element: Element) -> Iterator[InvalidSetting]:
     """Yield the invalid operation and meta attribute values of a resource, container or `monitor` statement."""
     for op in element.findall("operations/op"):
         about = f" of its {op.get('name')} operation"
         given = [(str(name), str(value)) for name, value in op.items()]
-        for fault in _faults(given, _OF_OPERATION, about):
+        for fault in _find_invalid(given, _OF_OPERATION, about):
             yield replace(fault, refused=fault.name in _IN_SCHEMA)
-        yield from _faults(_pairs(op, "meta_attributes"), OPERATION, about)
+        yield from _find_invalid(_pairs(op, "meta_attributes"), OPERATION, about)
     if element.tag == "monitor":
-        yield from _faults([(str(name), str(value)) for name, value in element.items()], OPERATION)
-    yield from _faults(_pairs(element, "meta_attributes"), META)
+        yield from _find_invalid([(str(name), str(value)) for name, value in element.items()], OPERATION)
+    yield from _find_invalid(_pairs(element, "meta_attributes"), META)
 
 
-def default_faults(element: Element, keyword: str) -> Iterator[ValueFault]:
+def find_invalid_defaults(element: Element, keyword: str) -> Iterator[InvalidSetting]:
     """Yield the invalid values in an rsc_defaults or op_defaults set."""
     types = {"rsc_defaults": META, "op_defaults": OPERATION}.get(keyword, {})
-    yield from _faults([(p.get("name", ""), p.get("value", "")) for p in element.findall("nvpair")], types)
+    yield from _find_invalid([(p.get("name", ""), p.get("value", "")) for p in element.findall("nvpair")], types)
 
 
 def _pairs(element: Element, block: str) -> list[tuple[str, str]]:
     return [(p.get("name", ""), p.get("value", "")) for p in element.findall(f"{block}/nvpair") if p.get("value")]
 
 
-def _faults(given: list[tuple[str, str]], types: Mapping[str, ValueType], about: str = "") -> Iterator[ValueFault]:
+def _find_invalid(
+    given: list[tuple[str, str]], types: Mapping[str, ValueType], about: str = ""
+) -> Iterator[InvalidSetting]:
     for name, value in given:
         wanted = types.get(name, ANYTHING)
         if not wanted.test(value):
-            yield ValueFault(name, value, wanted.wanted, f"{name}{about}")
+            yield InvalidSetting(name, value, wanted.wanted, f"{name}{about}")
 
 
 # -- parameters of agents ----------------------------------------------------------------------------------------
@@ -99,7 +101,7 @@ def _faults(given: list[tuple[str, str]], types: Mapping[str, ValueType], about:
 _ELSEWHERE = re.compile(r"lrm://|.*[$%]", re.DOTALL)  # a secret reference, or a value that is expanded later
 
 
-def parameter_faults(element: Element, parameters: Mapping[str, Parameter]) -> Iterator[ValueFault]:
+def find_invalid_parameters(element: Element, parameters: Mapping[str, Parameter]) -> Iterator[InvalidSetting]:
     """Yield the parameter values of a resource that do not match the types in its agent's metadata."""
     for name, value in _pairs(element, "instance_attributes"):
         parameter = parameters.get(name) or parameters.get(name.replace("-", "_"))
@@ -110,7 +112,7 @@ def parameter_faults(element: Element, parameters: Mapping[str, Parameter]) -> I
         if default and not wanted.test(default):
             continue  # the agent's own default violates the declared type
         sure = bool(default) and parameter.kind != "boolean"  # most agents treat unrecognized booleans as false
-        yield ValueFault(name, value, wanted.wanted, f"parameter {name}", sure)
+        yield InvalidSetting(name, value, wanted.wanted, f"parameter {name}", sure)
 
 
 def _type_of(parameter: Parameter) -> ValueType:

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from shlex import quote
 
-from hashell.client.hosts import Host, at_once, last_line
+from hashell.client.hosts import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.nodes import Nodes
 from hashell.deploy.migration import releases
-from hashell.deploy.ring.unlike import unlike
+from hashell.deploy.ring.unlike import detect_conf_drift
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.cibsecrets import required_secrets
@@ -64,7 +64,7 @@ def check_keys(context: Context) -> Iterator[Check]:
 def compare_key(hosts: Mapping[str, Host], path: Path, *, is_optional: bool = False) -> Iterator[Check]:
     """Report the nodes that lack a key file, or whose key is not the most common one. Raises HashellError."""
     command = f"sha256sum < {quote(str(path))}"
-    digests = dict(zip(hosts, at_once(hosts.values(), lambda host: last_line(host.run(command).stdout, ""))))
+    digests = dict(zip(hosts, map_hosts(hosts.values(), lambda host: last_line(host.run(command).stdout, ""))))
     present = [digest for digest in digests.values() if digest]
     common = max(present, key=present.count, default=None)
     holders = " ".join(node for node, digest in digests.items() if digest == common)
@@ -77,8 +77,8 @@ def compare_key(hosts: Mapping[str, Host], path: Path, *, is_optional: bool = Fa
 def check_corosync_conf(context: Context) -> Iterator[Check]:
     """Compare the parts of corosync.conf on which all nodes must agree."""
     if hosts := list(_select_hosts(context, "member", "voter").values()):
-        at_once(hosts, Host.conf)  # `unlike` skips a file that cannot be read
-        other = unlike(hosts)
+        map_hosts(hosts, Host.conf)  # `detect_conf_drift` skips a file that cannot be read
+        other = detect_conf_drift(hosts)
         found = [Check("corosync-conf", State.PROBLEM, other.text(), other.remedy(), separator=": ")] if other else []
         yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf")
 
@@ -86,9 +86,12 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
 def check_releases(context: Context) -> Iterator[Check]:
     """Check that the nodes with hashell run the same release, and that it is the installed one."""
     hosts = list(_select_hosts(context, "member", "voter").values())
-    answers = releases.look(hosts)
+    answers = releases.query_releases(hosts)
     installed = [each for each in answers if each.installed]
-    found = [Check("releases", State.PROBLEM, each.text(), each.remedy()) for each in releases.apart(installed)]
+    found = [
+        Check("releases", State.PROBLEM, each.text(), each.remedy())
+        for each in releases.version_skew_warnings(installed)
+    ]
     for name in sorted({host.name for host in hosts} - {each.name for each in answers}):
         found.append(Check("releases", State.UNKNOWN, f"cannot read the release of {name}", node=name))
     if not installed:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from hashell.client.connection import Connection
-from hashell.client.hosts import Host, at_once, own_cluster, this_machine
+from hashell.client.hosts import Host, local_hostname, map_hosts, read_local_conf
 from hashell.client.secrets.nodes import Nodes
 from hashell.client.source import LiveSource
 from hashell.lightclass import replace
@@ -16,7 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.status.board.build import read_board, read_whole, read_with_ring
+from hashell.status.board.build import read_board, read_full_status, read_with_ring
 from hashell.status.eligibility import find_eligible_nodes
 from hashell.status.ring.collect import read_ring
 from hashell.status.ring.peers import inspect_absent_nodes
@@ -47,9 +47,9 @@ class Context:
             membership = inspect_absent_nodes(self.source, self.board.membership, _HOST_TIMEOUT)
             self.board = replace(self.board, membership=membership)
         self.query = CibQuery(self.cib)
-        self.working_set = read_whole(self.cib, time.time())
+        self.working_set = read_full_status(self.cib, time.time())
         self.eligible = find_eligible_nodes(self.working_set)
-        self.local_name = self.settings.name or (self.ring.name(self.ring.here) if self.ring else this_machine())
+        self.local_name = self.settings.name or (self.ring.name(self.ring.here) if self.ring else local_hostname())
 
     @property
     def has_real_hosts(self) -> bool:
@@ -59,7 +59,7 @@ class Context:
     @cached_property
     def conf(self) -> CorosyncText | None:
         """Return the local corosync.conf. Raises HashellError."""
-        return own_cluster(self.settings)
+        return read_local_conf(self.settings)
 
     def list_online(self, *kinds: str) -> list[str]:
         """Return the nodes of these kinds (member, remote, guest, voter) that are in the cluster now."""
@@ -84,7 +84,7 @@ class Context:
                 return error.diagnostics[0].text()
             return host
 
-        return dict(zip(names, at_once((Host(n, self.settings, local=n == self.local_name) for n in names), connect)))
+        return dict(zip(names, map_hosts((Host(n, self.settings, local=n == self.local_name) for n in names), connect)))
 
     @property
     def hosts(self) -> dict[str, Host]:

@@ -68,7 +68,7 @@ def assess(target: NodeFencing, attempts: dict[FenceDevice, list[Check]]) -> Ite
     for device, checks in attempts.items():
         if device not in failed:
             yield from (replace(check, state=State.NOTE) for check in checks if check.state is State.PROBLEM)
-        elif device.named or not target.has_a_way(failed):  # without a host list, it may be meant for other nodes
+        elif device.named or not target.can_be_fenced(failed):  # without a host list, it may be meant for other nodes
             yield from checks
 
 

@@ -10,7 +10,7 @@ from hashell.health.results import Check, State, conclude
 from hashell.model.ids import base_name
 from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.state import Resource
-from hashell.status.board.problem import some
+from hashell.status.board.problem import abbreviate_names
 from hashell.status.simulation.survive import PROMOTED, Outcome, Survival
 
 _ID = "failover"
@@ -57,10 +57,12 @@ def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[
         elif top.variant != Variant.BUNDLE or _is_bundle_down(top, outcome, survival):
             stranded[unit] = name
     if pinned:
-        yield Check(_ID, State.NOTE, f"constraints pin {some(pinned)} to {node}, without failover", node=node)
+        yield Check(
+            _ID, State.NOTE, f"constraints pin {abbreviate_names(pinned)} to {node}, without failover", node=node
+        )
     if stranded:
         first = next(iter(stranded.values()))
-        message = f"if {node} failed now, no node would take over {some(list(stranded))}"
+        message = f"if {node} failed now, no node would take over {abbreviate_names(list(stranded))}"
         advice = (
             f"{node} cannot be fenced" if outcome.unfenced else f"`why {first}` shows what excludes the other nodes"
         )

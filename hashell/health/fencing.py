@@ -6,26 +6,26 @@ from collections.abc import Iterator
 
 from hashell.client.nodetiming import check_timing
 from hashell.grammar.cib import Cib
-from hashell.grammar.fencingrace import RACE, fence_at_once
+from hashell.grammar.fencingrace import RACE, has_fence_race
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.timingchecks import TimingSettings, read_settings
-from hashell.status.board.unfenced import doubted_nodes
+from hashell.status.board.unfenced import nodes_with_failed_devices
 
 
 def check_fencing(context: Context) -> Iterator[Check]:
     """Report how nodes are fenced. Nodes that cannot be fenced are among the problems of `status` instead."""
     board = context.board
     if has_fence_device(context.query):
-        if not board.unfenced and not doubted_nodes(board):
+        if not board.unfenced and not nodes_with_failed_devices(board):
             yield Check("fencing", State.OK, "each node has a fencing device")
     elif not has_watchdog_fencing(context.query):
         yield Check("fencing", State.PROBLEM, "no fencing device is defined", "see `help Fencing`")
     elif board.stonith_enabled and not board.unguarded:
         yield Check("fencing", State.OK, "watchdog fencing is configured")
     is_two_node = context.has_real_hosts and context.conf and context.conf.value("quorum.two_node") == "1"
-    if is_two_node and fence_at_once(Cib(context.cib)):
+    if is_two_node and has_fence_race(Cib(context.cib)):
         yield Check("fence-race", State.NOTE, *RACE)  # a note, because a device may have a delay of its own
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.connection import Connection
-from hashell.client.hosts import own_cluster
+from hashell.client.hosts import read_local_conf
 from hashell.client.source import LiveSource
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
@@ -13,9 +13,9 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import is_open
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.ring.advice import IN_VAIN
+from hashell.status.ring.advice import CANNOT_JOIN
 from hashell.status.ring.lease import expected_lease
-from hashell.status.ring.services import quorum, read_map, read_membership, shut_out_of
+from hashell.status.ring.services import quorum, read_excluded_nodes, read_map, read_membership
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash")
 _STALE_ADVICE = (
@@ -49,7 +49,7 @@ def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterato
         values = connection.run(read_map(settings, _CRYPTO))
         is_exposed = is_open(*(str(values.get(key) or "") for key in _CRYPTO))
     except (IpcError, CorosyncError, TimeoutError):
-        conf = own_cluster(settings)  # readable for users whom the daemon refuses
+        conf = read_local_conf(settings)  # readable for users whom the daemon refuses
         if conf is None:
             yield Check("encryption", State.UNKNOWN, "cannot read the encryption settings")
             return
@@ -94,11 +94,11 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
     found = [Check("status-node", State.PROBLEM, text, node=node) for node, text in causes.items()]
     if votes.quorate:
         yield Check("status-cluster", State.OK, "the ring has quorum")
-        shut_out = connection.run(shut_out_of(source))
+        shut_out = connection.run(read_excluded_nodes(source))
         for name in (name for name in lost if name not in causes):
             message, advice = f"{name} is not in the ring", f"`cluster start {name}` brings it back"
             if name in shut_out:
-                message, advice = IN_VAIN.format(name), "`corosync status` on each of them shows which link is down"
+                message, advice = CANNOT_JOIN.format(name), "`corosync status` on each of them shows which link is down"
             found.append(Check("status-node", State.PROBLEM, message, advice, name))
         found = conclude("status-node", found, "all nodes are in the ring")
     else:

@@ -8,7 +8,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.grammar.checkaddresses import may_get_cards
+from hashell.grammar.checkaddresses import may_have_unknown_interfaces
 from hashell.grammar.cib import Cib
 from hashell.health.drbd import build_handler_test
 from hashell.health.results import Check, State
@@ -66,7 +66,7 @@ class Requirements:
         self._has_managed_disks = any(
             agent.startswith(("iscsi", "open-iscsi", "multipath")) for agent in agents.values()
         )
-        self._has_managed_interfaces = may_get_cards(Cib(query.root))
+        self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
         """Yield the requirements of a top-level resource. The contents of a bundle belong to its image."""

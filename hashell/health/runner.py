@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from hashell.client.connection import Connection
 from hashell.client.source import LiveSource
 from hashell.client.voter import nodes_to_ask
-from hashell.deploy.ring.former import removal_here
+from hashell.deploy.ring.former import detect_local_removal
 from hashell.health import consistency, devices, failover, fencing, hosts, network, state
 from hashell.health.context import Context, Scope
 from hashell.health.results import Check, Report, State
@@ -54,7 +54,7 @@ def run_checks(context: Context) -> Iterator[Check]:
         yield Check("status-cluster", State.UNKNOWN, message, "see `help Security`")
         return
     is_isolated = context.is_live and context.scope.peers and not context.board.have_quorum
-    if is_isolated and (removed := removal_here(dict(context.connection.environ()))) is not None:
+    if is_isolated and (removed := detect_local_removal(dict(context.connection.environ()))) is not None:
         yield Check("status-cluster", State.PROBLEM, removed.text(), removed.remedy(), separator=": ")
         return
     for id, check in _CHECKS.items():

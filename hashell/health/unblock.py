@@ -15,7 +15,7 @@ from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.durations import milliseconds
 from hashell.model.query import CibQuery
-from hashell.status.board.build import read_board, state_of
+from hashell.status.board.build import read_board, read_node_state
 from hashell.status.board.views import Board
 from hashell.status.ring.errors import translate_errors
 from hashell.status.ring.peers import inspect_absent_nodes
@@ -75,7 +75,7 @@ async def unblock(cluster: Cluster, plan: UnblockPlan, report: Callable[[str], N
         raise failed("cannot unblock: the membership has changed", "run the command again", reason="no-quorum")
     for node in plan.nodes:
         if plan.is_confirmed:
-            await cluster.confirm_fenced(node, partial(state_of, cluster, node))
+            await cluster.confirm_fenced(node, partial(read_node_state, cluster, node))
         else:
             report(f"fencing {node}")
             await _fence(cluster, node)

@@ -15,7 +15,7 @@ from hashell.model.document import copy_tree, nodes_matching
 from hashell.model.patchset import find_path
 from hashell.model.query import CibQuery
 from hashell.model.values import is_true
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 
 # Users who are exempt from ACLs.
 SUPERUSERS = ("root", "hacluster")
@@ -35,17 +35,17 @@ class Step(NamedTuple):
 Place = tuple[Step, ...]
 
 
-def enabled(crm_config: etree._Element) -> bool:
+def is_enabled(crm_config: etree._Element) -> bool:
     """Return whether the enable-acl property is true, or can become true through a rule."""
     return any(map(is_true, CibQuery(crm_config).options().possible("enable-acl")))
 
 
-def needed(cib: etree._Element, user: str | None) -> bool:
+def applies_to(cib: etree._Element, user: str | None) -> bool:
     """Return whether requests from `user` are subject to ACLs."""
     if not user or user in SUPERUSERS:
         return False
     crm_config = cib.find("configuration/crm_config")
-    return crm_config is not None and enabled(crm_config)
+    return crm_config is not None and is_enabled(crm_config)
 
 
 def permissions(cib: etree._Element, user: str, groups: Sequence[str]) -> list[tuple[str, str]]:
@@ -96,7 +96,7 @@ def _flags(cib: etree._Element, entries: Sequence[tuple[str, str]]) -> Flags:
     return flags
 
 
-def _allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags | None = None) -> bool:
+def _is_allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags | None = None) -> bool:
     node: etree._Element | None = element
     while node is not None:
         own = flags.get(node, ())
@@ -108,7 +108,7 @@ def _allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags | No
     return False
 
 
-def readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._Element | None:
+def filter_readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._Element | None:
     """Return a copy of the CIB reduced to the parts that the user may read, or None if there are none."""
     copy = copy_tree(cib)
     flags = _flags(copy, permissions(cib, user, groups))
@@ -120,10 +120,10 @@ def readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._El
     return copy if _purge(copy, flags) else None
 
 
-def sees_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
+def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
     """Return whether the user may read the entire CIB."""
     flags = _flags(cib, permissions(cib, user, groups))
-    return _allowed(cib, "read", flags) and not any("deny" in own for own in flags.values())
+    return _is_allowed(cib, "read", flags) and not any("deny" in own for own in flags.values())
 
 
 def _purge(element: etree._Element, flags: Flags) -> bool:
@@ -156,7 +156,7 @@ def may_change(
         operation, path = change.get("operation", ""), change.get("path", "")
         if operation == "delete":
             target = find_path(old, path)
-            if target is not None and not _allowed(target, "write", old_flags):
+            if target is not None and not _is_allowed(target, "write", old_flags):
                 return False
         elif operation == "create":
             position = change.get("position", "")
@@ -167,11 +167,11 @@ def may_change(
                 return False
         else:
             target = find_path(new, path)
-            if target is None or not _allowed(target, "write", new_flags):
+            if target is None or not _is_allowed(target, "write", new_flags):
                 return False
             # A permission may match on the changed attribute, so renaming an element must not gain access to it.
             former = find_path(old, path)
-            if former is not None and not _allowed(former, "write", old_flags):
+            if former is not None and not _is_allowed(former, "write", old_flags):
                 return False
     return True
 
@@ -180,7 +180,7 @@ def _may_create(element: etree._Element, flags: Flags) -> bool:
     if not isinstance(element.tag, str):
         return True
     scaffolding = set(element.attrib) <= {"id"} and not any(a.tag == "acls" for a in element.iterancestors())
-    if (not scaffolding or "deny" in flags.get(element, ())) and not _allowed(element, "write", flags):
+    if (not scaffolding or "deny" in flags.get(element, ())) and not _is_allowed(element, "write", flags):
         return False
     return all(_may_create(child, flags) for child in element)
 
@@ -196,7 +196,7 @@ def may_write(cib: etree._Element, user: str, groups: Sequence[str], place: Plac
     for step in place:
         found = [child for parent in found for child in _step(parent, step)]
     flags = _flags(copy, permissions(cib, user, groups))
-    return all(_allowed(element, "write", flags) for element in found)
+    return all(_is_allowed(element, "write", flags) for element in found)
 
 
 def _step(parent: etree._Element, step: Step) -> list[etree._Element]:
@@ -211,5 +211,5 @@ def _step(parent: etree._Element, step: Step) -> list[etree._Element]:
         return here
     made = etree.SubElement(parent, step.tag)
     if step.key and wanted is not None:
-        made.set(step.key, representable(wanted))
+        made.set(step.key, replace_invalid_xml(wanted))
     return [made]

@@ -17,6 +17,6 @@ def commands_in(text: str) -> list[str]:
     return _COMMAND.findall(text)
 
 
-def advised(text: str, called: Callable[[str], str]) -> str:
+def translate_commands(text: str, called: Callable[[str], str]) -> str:
     """Replace each backtick-quoted command in a text with `called(command)`."""
     return _COMMAND.sub(lambda found: called(found[1]), text)

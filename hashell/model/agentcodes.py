@@ -74,12 +74,12 @@ _EXIT_WORDS = {
 }
 
 
-def attempt_words(status: int) -> str:
+def describe_exec_status(status: int) -> str:
     """Return the display name of an execution status, such as `Timed out`."""
     return _ATTEMPT_WORDS.get(status, "UNKNOWN!")
 
 
-def exit_words(rc: int) -> str:
+def describe_exit_code(rc: int) -> str:
     """Return the display name of an exit code, such as `Not running`."""
     text = _EXIT_WORDS.get(rc)
     if text is not None:
@@ -87,6 +87,6 @@ def exit_words(rc: int) -> str:
     return "Interrupted by signal" if 128 < rc < 256 else "Unknown exit status"
 
 
-def outcome_words(rc: int, status: int) -> str:
+def describe_agent_result(rc: int, status: int) -> str:
     """Describe an operation's result: by exit code if the agent finished, else by execution status."""
-    return exit_words(rc) if status in _RETURNED else attempt_words(status)
+    return describe_exit_code(rc) if status in _RETURNED else describe_exec_status(status)

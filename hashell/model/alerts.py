@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 NODE, FENCING, RESOURCE, ATTRIBUTE = "node", "fencing", "resource", "attribute"
 # Event kinds that an alert without a <select> element receives.
-UNASKED = frozenset({NODE, FENCING, RESOURCE})
+DEFAULT_KINDS = frozenset({NODE, FENCING, RESOURCE})
 TIMEOUT_MS = 30_000
 TIMESTAMP = "%H:%M:%S.%06N"
 _SELECTS = {f"select_{kind}s": kind for kind in (NODE, RESOURCE, ATTRIBUTE)} | {"select_fencing": FENCING}
@@ -46,7 +46,7 @@ class Alert:
     ident: str
     path: str
     recipient: str = ""
-    kinds: frozenset[str] = UNASKED
+    kinds: frozenset[str] = DEFAULT_KINDS
     attributes: frozenset[str] | None = None
     timeout_ms: int = TIMEOUT_MS
     timestamp: str = TIMESTAMP
@@ -112,7 +112,7 @@ def read_alerts(alerts: _Element | None, now: DateTime) -> list[Alert]:
 def _selection(element: _Element) -> tuple[frozenset[str], frozenset[str] | None]:
     select = element.find("select")
     if select is None:
-        return UNASKED, None
+        return DEFAULT_KINDS, None
     kinds = frozenset(_SELECTS[child.tag] for child in select.iterchildren("*") if child.tag in _SELECTS)
     names = frozenset(name for a in select.iterfind("select_attributes/attribute") if (name := a.get("name")))
     return kinds, names or None

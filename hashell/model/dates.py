@@ -1,6 +1,6 @@
 """Pacemaker-compatible date handling: an ISO 8601 subset with quirks (docs/reference/scheduler-model.md 6.4, 6.5).
 
-The current time and the host's UTC offset are passed in as `now`. Only `stamp`, which formats for display, reads the
+The current time and the host's UTC offset are passed in as `now`. Only `format_local_time`, which formats for display, reads the
 host's time zone.
 """
 
@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable
 
 from hashell.lightclass import dataclass
-from hashell.model.values import in_calendar, scan_integer
+from hashell.model.values import clamp_epoch, scan_integer
 
 _EPOCH_ORDINAL = datetime.date(1970, 1, 1).toordinal()
 _MAX_ORDINAL = datetime.date.max.toordinal()
@@ -36,7 +36,7 @@ class DateTime:
 
     def plus(self, seconds: int) -> DateTime:
         days, rest = divmod(self.seconds + seconds, DAY)
-        return DateTime(_bounded(self.ordinal + days), rest, self.offset, self.host_offset)
+        return DateTime(_clamp_ordinal(self.ordinal + days), rest, self.offset, self.host_offset)
 
     def text(self) -> str:
         """Format as `YYYY-MM-DD HH:MM:SS`, followed by `Z` or the UTC offset."""
@@ -49,20 +49,20 @@ class DateTime:
         return f"{self.date().isoformat()} {hours:02}:{rest // 60:02}:{rest % 60:02}{zone}"
 
 
-def _bounded(ordinal: int) -> int:
+def _clamp_ordinal(ordinal: int) -> int:
     return max(1, min(_MAX_ORDINAL, ordinal))
 
 
 def from_epoch(seconds: int, host_offset: int = 0) -> DateTime:
     """Convert epoch seconds to a DateTime in UTC."""
     days, rest = divmod(seconds, DAY)
-    return DateTime(_bounded(_EPOCH_ORDINAL + days), rest, 0, host_offset)
+    return DateTime(_clamp_ordinal(_EPOCH_ORDINAL + days), rest, 0, host_offset)
 
 
 def local_now(seconds: int, host_offset: int) -> DateTime:
     """Convert epoch seconds to a DateTime in the host's time zone."""
     days, rest = divmod(seconds + host_offset, DAY)
-    return DateTime(_bounded(_EPOCH_ORDINAL + days), rest, host_offset, host_offset)
+    return DateTime(_clamp_ordinal(_EPOCH_ORDINAL + days), rest, host_offset, host_offset)
 
 
 _UNSIGNED = re.compile(r"(\d+)(?:-(\d+))?(?:-(\d+))?", re.ASCII)
@@ -108,17 +108,17 @@ def _parse_day(text: str) -> int | None:
         if third is not None:
             return datetime.date(int(first), int(second), int(third)).toordinal()
         start, day = datetime.date(int(first), 1, 1), int(second)
-        length = 366 if _leap(int(first)) else 365
+        length = 366 if _is_leap_year(int(first)) else 365
         return start.toordinal() + day - 1 if 1 <= day <= length else None
     except ValueError:
         return None
 
 
-def _leap(year: int) -> bool:
+def _is_leap_year(year: int) -> bool:
     return year % 4 == 0 and (year % 100 != 0 or year % 400 == 0)
 
 
-def _clock(text: str) -> int | None:
+def _parse_time(text: str) -> int | None:
     """Parse HH[:MM[:SS]] or HHMMSS into seconds since midnight (86400 for 24:00:00), or return None."""
     match = _CLOCK.match(text)
     if match is None:
@@ -135,7 +135,7 @@ def _clock(text: str) -> int | None:
 
 
 def _with_time(ordinal: int, text: str, now: DateTime) -> DateTime | None:
-    seconds = _clock(text)
+    seconds = _parse_time(text)
     if seconds is None:
         return None
     offset: int | None = now.host_offset
@@ -146,12 +146,12 @@ def _with_time(ordinal: int, text: str, now: DateTime) -> DateTime | None:
         offset = _offset(text[space:].lstrip())
     if offset is None:
         return None
-    return DateTime(_bounded(ordinal + seconds // DAY), seconds % DAY, offset, now.host_offset)
+    return DateTime(_clamp_ordinal(ordinal + seconds // DAY), seconds % DAY, offset, now.host_offset)
 
 
 def _offset(text: str) -> int | None:
     sign = -1 if text[0] == "-" else 1
-    seconds = _clock(text[1:] if text[0] in "+-" else text)
+    seconds = _parse_time(text[1:] if text[0] in "+-" else text)
     return None if seconds is None else sign * seconds
 
 
@@ -178,7 +178,10 @@ def _plus_unit(at: DateTime, unit: str, count: int) -> DateTime:
         year = max(1, min(9999, date.year + count))
         day_of_year = date.timetuple().tm_yday
         return DateTime(
-            _bounded(datetime.date(year, 1, 1).toordinal() + day_of_year - 1), at.seconds, at.offset, at.host_offset
+            _clamp_ordinal(datetime.date(year, 1, 1).toordinal() + day_of_year - 1),
+            at.seconds,
+            at.offset,
+            at.host_offset,
         )
     if unit == "months":
         return _plus_months(at, count)
@@ -196,6 +199,6 @@ def _plus_months(at: DateTime, count: int) -> DateTime:
     return DateTime(day.toordinal(), at.seconds, at.offset, at.host_offset)
 
 
-def stamp(epoch: float) -> str:
+def format_local_time(epoch: float) -> str:
     """Format epoch seconds as local date and time, or as `-` for 0 (unknown)."""
-    return f"{datetime.datetime.fromtimestamp(in_calendar(epoch)):%Y-%m-%d %H:%M:%S}" if epoch else "-"
+    return f"{datetime.datetime.fromtimestamp(clamp_epoch(epoch)):%Y-%m-%d %H:%M:%S}" if epoch else "-"

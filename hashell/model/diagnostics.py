@@ -33,7 +33,7 @@ def printable(text: str) -> str:
     return "".join(c if c.isprintable() or c in "\n\t" else "?" for c in text)
 
 
-def quoted(text: str) -> str:
+def quote_for_log(text: str) -> str:
     """Quote and truncate untrusted text for a log line."""
     return repr(text if len(text) <= _QUOTED else f"{text[:_QUOTED]}…")
 

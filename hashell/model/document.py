@@ -154,15 +154,15 @@ def copy_tree(element: etree._Element) -> etree._Element:
     return copy
 
 
-def taken_out(element: etree._Element) -> etree._Element:
+def move_to_new_document(element: etree._Element) -> etree._Element:
     """Return the element as a separate document by moving its children there, which is cheaper than copying."""
-    root = shallow(element)
+    root = shallow_copy(element)
     root.text = element.text
     root.extend(list(element))
     return root
 
 
-def shallow(element: etree._Element) -> etree._Element:
+def shallow_copy(element: etree._Element) -> etree._Element:
     """Return a copy of an element with its attributes but no children."""
     copy = etree.Element(element.tag)
     for name, value in attributes(element).items():

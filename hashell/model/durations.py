@@ -34,7 +34,7 @@ def milliseconds(text: str | None) -> int | None:
     return value * 3600000 if unit.startswith("h") else None
 
 
-def same_span(one: str | None, other: str | None) -> bool:
+def is_same_duration(one: str | None, other: str | None) -> bool:
     """Return whether two durations are equal in any units. Invalid durations are compared as text."""
     first, second = milliseconds(one), milliseconds(other)
     return one == other if first is None or second is None else first == second

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
-from hashell.model.terminaltext import harmless
+from hashell.model.terminaltext import strip_controls
 
 #: Separates the message of a log line from its event.
 MARKER = " | event="
@@ -145,4 +145,4 @@ def decode_line(line: str) -> tuple[str, Event | None]:
 
 def _decode_string(quoted: str) -> str:
     """Decode a JSON string for display: without control characters and lone surrogates."""
-    return harmless(json.loads(quoted).encode(errors="replace").decode())
+    return strip_controls(json.loads(quoted).encode(errors="replace").decode())

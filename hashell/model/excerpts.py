@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
-from hashell.model.terminaltext import harmless
-from hashell.model.xmltext import representable
+from hashell.model.terminaltext import strip_controls
+from hashell.model.xmltext import replace_invalid_xml
 
 MAX_LINES = 10
 MAX_LENGTH = 1200
@@ -29,7 +29,9 @@ def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
     `redact` is applied to each line before it is shortened, because half a secret is no longer recognizable.
     """
     tail = output.splitlines()[-_SCANNED_LINES:]
-    cleaned = (re.sub(_TIMESTAMP, "", representable(harmless(line[:_SCANNED_LENGTH]))).rstrip() for line in tail)
+    cleaned = (
+        re.sub(_TIMESTAMP, "", replace_invalid_xml(strip_controls(line[:_SCANNED_LENGTH]))).rstrip() for line in tail
+    )
     lines = list(dict.fromkeys(filter(None, cleaned)))
     errors = [line for line in lines if re.search(_ERROR, line)]
     newest_first = sorted(lines[::-1], key=_is_routine)  # noqa: C415 (the sort is stable)

@@ -21,25 +21,25 @@ NEWEST = RENAMED = "3.20.5"
 PURGED_BY_ATTRD = "3.20.5"
 
 
-def kept_feature_set(told: str | None) -> str:
+def effective_feature_set(told: str | None) -> str:
     """Return the feature set to operate with: the CIB's (`told`) if it is a supported older one, else hashell's."""
     if told and compare_feature_sets(_OLDEST, told) <= 0 and compare_feature_sets(told, FEATURE_SET) < 0:
         return told
     return FEATURE_SET
 
 
-def knows(feature_set: str, since: str) -> bool:
+def is_feature_set_at_least(feature_set: str, since: str) -> bool:
     """Return whether `feature_set` is at least `since`."""
     return compare_feature_sets(feature_set, since) >= 0
 
 
-def held_feature_set(cib: etree._Element) -> str:
+def pinned_feature_set(cib: etree._Element) -> str:
     """Return the older feature set that the cluster is pinned to so that older nodes can rejoin, or "" if none."""
-    kept = kept_feature_set(cib.get("crm_feature_set"))
+    kept = effective_feature_set(cib.get("crm_feature_set"))
     return kept if kept != FEATURE_SET else ""
 
 
-def of_schema(schema: str) -> str:
+def feature_set_for_schema(schema: str) -> str:
     """Return the feature set for a new cluster whose tools support at most this schema."""
     return _OLDEST if schema != HIGHEST_SCHEMA else FEATURE_SET
 
@@ -50,23 +50,23 @@ def older_members(cib: etree._Element) -> list[str]:
     for state in cib.iterfind("status/node_state"):
         said = state.find("transient_attributes/instance_attributes/nvpair[@name='#feature-set']")
         here = state.get("join") == "member" and state.get("remote_node") != "true"
-        if here and not knows(said.get("value", "") if said is not None else "", FEATURE_SET):
+        if here and not is_feature_set_at_least(said.get("value", "") if said is not None else "", FEATURE_SET):
             found.append(state.get("uname", ""))
     return found
 
 
 def newest_schema(cib: etree._Element) -> str | None:
     """Return the newest schema that the cluster's pinned feature set allows, or None if there is no limit."""
-    return _OLD_SCHEMA if held_feature_set(cib) else None
+    return _OLD_SCHEMA if pinned_feature_set(cib) else None
 
 
-def told_by(diff: etree._Element) -> str:
+def feature_set_in_patch(diff: etree._Element) -> str:
     """Return the feature set in a patchset's change to the CIB root, or "" if the root is unchanged."""
     roots = (change.find("change-result/cib") for change in diff.iterchildren("change") if change.get("path") == "/cib")
     return next((root.get("crm_feature_set", "") for root in roots if root is not None), "")
 
 
-def with_flags(element: etree._Element) -> None:
+def downgrade_node_states(element: etree._Element) -> None:
     """Convert the timestamps in node states to the flags that feature sets before `TIMES` use."""
     for state in element.iter("node_state"):
         for name, words in (("in_ccm", ("false", "true")), ("crmd", ("offline", "online"))):

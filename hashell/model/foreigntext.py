@@ -14,7 +14,7 @@ from hashell.lightclass import dataclass
 MIB = 1024 * 1024
 
 
-class ForeignTextError(ValueError):
+class UntrustedXmlError(ValueError):
     """The XML was rejected because it exceeds a limit or has a DTD."""
 
 
@@ -30,9 +30,11 @@ class TextLimits:
 
 
 # Limits for unprivileged clients.
-FROM_GUESTS = TextLimits(size=32 * MIB, unpacked=MIB // 8, expansion=200, tags=300_000, attributes=1_500_000)
+UNPRIVILEGED_XML_LIMITS = TextLimits(
+    size=32 * MIB, unpacked=MIB // 8, expansion=200, tags=300_000, attributes=1_500_000
+)
 # Limits for privileged clients and peers.
-FROM_OURS = TextLimits(
+PRIVILEGED_XML_LIMITS = TextLimits(
     size=256 * MIB, unpacked=4 * MIB, expansion=400, tags=4_000_000, attributes=20_000_000, of_one=2000, deep=True
 )
 
@@ -43,24 +45,24 @@ _SIGNS = 10
 def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
     """Check the declared size of compressed text before decompressing it. Raises ForeignTextError."""
     if size > limits.size:
-        raise ForeignTextError(f"XML of {size} bytes exceeds the limit of {limits.size}")
+        raise UntrustedXmlError(f"XML of {size} bytes exceeds the limit of {limits.size}")
     if size > limits.unpacked and size > packed * limits.expansion:
-        raise ForeignTextError(f"compression ratio too high: {packed} bytes would expand to {size}")
+        raise UntrustedXmlError(f"compression ratio too high: {packed} bytes would expand to {size}")
 
 
-def parse_foreign(data: bytes, limits: TextLimits) -> etree._Element:
+def parse_untrusted(data: bytes, limits: TextLimits) -> etree._Element:
     """Parse an untrusted XML document within the limits. Raises ForeignTextError or lxml.etree.XMLSyntaxError."""
     if len(data) > limits.size:
-        raise ForeignTextError(f"XML of {len(data)} bytes exceeds the limit of {limits.size}")
+        raise UntrustedXmlError(f"XML of {len(data)} bytes exceeds the limit of {limits.size}")
     # This also rejects these strings inside comments, which is acceptable.
     if b"<!DOCTYPE" in data or b"<!ENTITY" in data:
-        raise ForeignTextError("the XML has a document type declaration")
+        raise UntrustedXmlError("the XML has a document type declaration")
     for what, sign, most in (("tags", b"<", limits.tags), ("attributes", b"=", limits.attributes)):
         if len(data) > most and data.count(sign) > most:
-            raise ForeignTextError(f"the XML has more than {most} {what}")
+            raise UntrustedXmlError(f"the XML has more than {most} {what}")
     long = [tag for tag in data.split(b"<") if len(tag) >= limits.of_one * len('a=""')]
     if any(tag.count(b"=") > limits.of_one * _SIGNS for tag in long):
-        raise ForeignTextError(f"an element has more than {limits.of_one} attributes")
+        raise UntrustedXmlError(f"an element has more than {limits.of_one} attributes")
     parser = etree.XMLParser(
         encoding="utf-8",
         remove_blank_text=True,
@@ -71,5 +73,5 @@ def parse_foreign(data: bytes, limits: TextLimits) -> etree._Element:
     )
     element = etree.fromstring(data, parser)
     if long and element.xpath(f"boolean(//*[@*[{limits.of_one + 1}]])"):
-        raise ForeignTextError(f"an element has more than {limits.of_one} attributes")
+        raise UntrustedXmlError(f"an element has more than {limits.of_one} attributes")
     return element

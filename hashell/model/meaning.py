@@ -6,7 +6,7 @@ from hashell.lightclass import dataclass
 
 
 @dataclass(frozen=True)
-class Meaning:
+class CommandTraits:
     """The name and effects of a shell command. The defaults assume that it may change anything."""
 
     name: str = ""  #: with its level and without abbreviations: `node fence`

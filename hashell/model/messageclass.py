@@ -20,6 +20,6 @@ class Message:
 
         return {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
 
-    def but(self, **values: Any) -> Self:
+    def copy_with(self, **values: Any) -> Self:
         """Return a copy with the given fields replaced."""
         return replace(self, **values)  # type: ignore[type-var]

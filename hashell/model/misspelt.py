@@ -8,7 +8,7 @@ from collections.abc import Iterable
 _LONGEST = 256
 
 
-def nearest(word: str, known: Iterable[str], likeness: float = 0.6) -> str:
+def closest_match(word: str, known: Iterable[str], likeness: float = 0.6) -> str:
     """Return the most similar known word, or "" if none reaches the similarity `likeness` (0 to 1)."""
     if len(word) > _LONGEST:
         return ""

@@ -24,7 +24,7 @@ DEFAULT_PORT = "3121"
 ADDRESS: Final = ("server", "addr", "port")
 _CONTAINERS = ("docker", "podman", "rkt")
 # XPath of all elements that name a remote, guest or bundle node. Bundle nodes appear only in the status.
-NAMING: Final = (
+REMOTE_NODES_XPATH: Final = (
     "//node_state[@remote_node='true'] | //primitive[@type='remote' and @provider='pacemaker']"
     " | //primitive/meta_attributes/nvpair[@name='remote-node']"
 )
@@ -68,7 +68,7 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
     query = CibQuery(configuration)
     for element in resources.iter("primitive", "bundle"):
         if element.tag == "bundle":
-            yield from inside(element)
+            yield from list_bundle_nodes(element)
             continue
         if query.agent(element).is_remote:
             yield _connection(element, query.parameters(element))
@@ -81,7 +81,7 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
 
 
 def names_in(found: Iterable[Element]) -> list[str]:
-    """Return the node names in the elements that the `NAMING` XPath matched."""
+    """Return the node names in the elements that the `REMOTE_NODES_XPATH` XPath matched."""
     names = (element.get(_NAMES.get(str(element.tag), "id")) for element in found)
     return [name for name in names if name]
 
@@ -96,7 +96,7 @@ def address_in(parameters: Mapping[str, str]) -> str:
     return parameters.get("server") or parameters.get("addr") or ""
 
 
-def inside(bundle: Element) -> Iterator[RemoteNode]:
+def list_bundle_nodes(bundle: Element) -> Iterator[RemoteNode]:
     """Yield one node per replica of a bundle, if the bundle contains a primitive."""
     if bundle.find("primitive") is None:
         return
@@ -107,7 +107,7 @@ def inside(bundle: Element) -> Iterator[RemoteNode]:
         yield RemoteNode(f"{name}-{number}", NodeKind.BUNDLE, name)
 
 
-def has_resting_remote_node(cib: Element) -> bool:
+def has_remote_node_in_maintenance(cib: Element) -> bool:
     """Return whether any remote node has a permanent or transient attribute that enables maintenance."""
     holders = (
         "configuration/nodes/node[@type='remote']",

@@ -60,7 +60,7 @@ def changes_within(pairs: Sequence[tuple[etree._Element, etree._Element]]) -> li
     return deletes + rest
 
 
-def addition(element: etree._Element) -> etree._Element:
+def build_create_change(element: etree._Element) -> etree._Element:
     """Return the `<change>` that creates an element at its current position."""
     parent = element.getparent()
     assert parent is not None  # the root is never created
@@ -116,7 +116,7 @@ def _adds_configuration(change: etree._Element) -> bool:
     return change.get("operation") == "create" and len(change) > 0 and change[0].tag == "configuration"
 
 
-def _same(old: etree._Element, new: etree._Element) -> bool:
+def _are_equal(old: etree._Element, new: etree._Element) -> bool:
     return bool(etree.tostring(old, with_tail=False) == etree.tostring(new, with_tail=False))
 
 
@@ -138,7 +138,7 @@ def _compare(
         if match is None:
             deletes.append(_change("delete", path + path_step(child), None if _is_tag(child) else index - gone))
             gone += 1
-        elif _is_tag(child) and (unequal > 1 or not _same(child, new_children[match])):
+        elif _is_tag(child) and (unequal > 1 or not _are_equal(child, new_children[match])):
             inner[match] = _compare(child, new_children[match], path + path_step(child), deletes, unequal - 1)
     for index, child in enumerate(new_children):
         if old_of[index] is None:
@@ -178,10 +178,10 @@ def _positions(count: int, old_of: list[int | None]) -> dict[int, None]:
     """Return the indices of the new children that have moved. `count` is the number of old children."""
     kept = {match for match in old_of if match is not None}
     old_rank = _Ranks([index in kept for index in range(count)])
-    return _moved(old_rank, _Ranks([match is not None for match in old_of]), old_of)
+    return _find_moved(old_rank, _Ranks([match is not None for match in old_of]), old_of)
 
 
-def _moved(old_rank: _Ranks, new_rank: _Ranks, old_of: list[int | None]) -> dict[int, None]:
+def _find_moved(old_rank: _Ranks, new_rank: _Ranks, old_of: list[int | None]) -> dict[int, None]:
     moved: dict[int, None] = {}
     for index, match in enumerate(old_of):
         if match is None:
@@ -229,7 +229,7 @@ def compare_attributes(old: etree._Element, new: etree._Element, path: str) -> l
         return []
     names, old_names = list(after), list(before)
     match = [old_names.index(name) if before.get(name) == value else None for name, value in after.items()]
-    moved = _moved(_Ranks([True] * len(old_names)), _Ranks([True] * len(names)), match)
+    moved = _find_moved(_Ranks([True] * len(old_names)), _Ranks([True] * len(names)), match)
     entries: list[tuple[str, str | None]] = [
         (name, value)
         for index, (name, value) in enumerate(after.items())

@@ -2,7 +2,7 @@ r"""Linear-time matching of regular expressions that come from users, CIBs and m
 
 Python's `re` can backtrack almost indefinitely, so it is used only for built-in patterns. RE2 does not backtrack, but
 its syntax differs from Pacemaker's: POSIX extended expressions with glibc extensions and longest-match semantics.
-`extended` translates those, with two limits: back references (`(a)\1`) are rejected, and `\<` and `\>` match any word
+`compile_posix` translates those, with two limits: back references (`(a)\1`) are rejected, and `\<` and `\>` match any word
 boundary.
 """
 
@@ -46,20 +46,20 @@ class Pattern(Protocol):
     def sub(self, replacement: str | Callable[[Match], str], text: str, /) -> str: ...
 
 
-def extended(pattern: str) -> Pattern:
+def compile_posix(pattern: str) -> Pattern:
     """Compile a POSIX extended regular expression, as `regcomp` would. Raises PatternError."""
     return _compile(_Translation(pattern).result, longest=True, groups=True)
 
 
-def general(pattern: str, *, groups: bool = False) -> Pattern:
+def compile_re2(pattern: str, *, groups: bool = False) -> Pattern:
     r"""Compile a Perl-style expression, with `\d` and `*?` but without lookaround. Raises PatternError.
 
     groups: enable capturing. Use it only for expressions with few groups.
     """
-    return _compile(_checked(pattern), longest=False, groups=groups)
+    return _compile(_check_length(pattern), longest=False, groups=groups)
 
 
-def _checked(pattern: str) -> str:
+def _check_length(pattern: str) -> str:
     if len(pattern) > _LONGEST:
         raise PatternError("too long")
     return pattern
@@ -89,7 +89,7 @@ class _Translation:
     """Translates a POSIX extended expression into RE2 syntax, available as `result`."""
 
     def __init__(self, pattern: str) -> None:
-        self._text = _checked(pattern)
+        self._text = _check_length(pattern)
         self._at = 0
         self._open: list[tuple[list[str], str]] = []  # per open group: the preceding parts and its opening token
         self._groups = 0
@@ -105,7 +105,7 @@ class _Translation:
         self._at += 1
         match char:
             case "\\":
-                escaped = self._escaped()
+                escaped = self._read_escape()
                 self._add(escaped, repeatable=escaped not in _EDGES)
             case "[":
                 self._add(self._bracket())
@@ -140,7 +140,7 @@ class _Translation:
             raise PatternError("nothing to repeat")
         self._parts[-1] = f"(?:{self._parts[-1]}){times}"
 
-    def _escaped(self) -> str:
+    def _read_escape(self) -> str:
         if self._at == len(self._text):
             raise PatternError("trailing backslash")
         char = self._text[self._at]

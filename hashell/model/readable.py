@@ -25,13 +25,13 @@ _USUAL_LEVELS = 16
 
 
 @cache
-def _deeper(levels: int) -> etree.XPath:
+def _depth_xpath(levels: int) -> etree.XPath:
     return etree.XPath(f"boolean({'/'.join(['*'] * levels)})")
 
 
-def too_deep(element: etree._Element, levels: int = LEVELS) -> bool:
+def is_too_deep(element: etree._Element, levels: int = LEVELS) -> bool:
     """Return whether the tree has more than `levels` levels, including `element`."""
-    return bool(_deeper(min(levels, _USUAL_LEVELS))(element)) and bool(_deeper(levels)(element))
+    return bool(_depth_xpath(min(levels, _USUAL_LEVELS))(element)) and bool(_depth_xpath(levels)(element))
 
 
 def depth(element: etree._Element) -> int:
@@ -53,7 +53,7 @@ def longest_tag(elements: Iterable[etree._Element]) -> int:
     return longest
 
 
-def fault(
+def find_limit_violation(
     cib: etree._Element, changed: Iterable[etree._Element] | None = None, before: CibVersion | None = None
 ) -> str:
     """Describe the version, depth or element size limit that a CIB exceeds, or return ''.
@@ -64,9 +64,9 @@ def fault(
         text = cib.get(name, "")
         if new > max(old, COUNTER_LIMIT) or (not new and integer(text) > 0):
             return f"its {name} is {text[:40]}, which could overflow: the limit is {COUNTER_LIMIT}"
-    if too_deep(cib):
+    if is_too_deep(cib):
         return f"it is nested {depth(cib)} levels deep, and the limit is {LEVELS}"
-    return _length_fault([cib] if changed is None else changed)
+    return _find_length_violation([cib] if changed is None else changed)
 
 
 def _configuration(cib: etree._Element) -> bytes:
@@ -74,7 +74,7 @@ def _configuration(cib: etree._Element) -> bytes:
     return etree.tostring(found) if found is not None else b""
 
 
-def size_fault(old: etree._Element, new: etree._Element) -> str:
+def find_size_violation(old: etree._Element, new: etree._Element) -> str:
     """Return an error text if the configuration grows beyond the size limit, else ''. Shrinking is always allowed.
 
     Pacemaker's tools receive the CIB in one compressed message of at most half a megabyte.
@@ -90,13 +90,13 @@ def size_fault(old: etree._Element, new: etree._Element) -> str:
     return f"its configuration would be {size} bytes when compressed, and the limit is {MESSAGE_BYTES}"
 
 
-def message_fault(message: etree._Element) -> str:
+def find_message_violation(message: etree._Element) -> str:
     """Describe the depth or element size limit that a message exceeds, or return ''."""
-    if too_deep(message, MESSAGE_LEVELS):
+    if is_too_deep(message, MESSAGE_LEVELS):
         return f"it is nested {depth(message)} levels deep, and the limit is {MESSAGE_LEVELS}"
-    return _length_fault([message])
+    return _find_length_violation([message])
 
 
-def _length_fault(elements: Iterable[etree._Element]) -> str:
+def _find_length_violation(elements: Iterable[etree._Element]) -> str:
     length = longest_tag(elements)
     return f"it has an element of {length} bytes, and the limit is {TAG_BYTES}" if length > TAG_BYTES else ""

@@ -4,6 +4,6 @@ VERSION = "1.0.1"
 #: For the man pages and the changelogs of packages.
 RELEASED = "2026-12-29"
 # Identifies hashell in a DC's version and messages.
-OUR_MARK = "hashell"
+HASHELL_MARKER = "hashell"
 # The CRM feature set that hashell implements.
 FEATURE_SET = "3.20.0"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from hashell.model import patterns
 from hashell.model.dates import DateTime, add_units, parse_date
 from hashell.model.durations import parse_interval
-from hashell.model.values import in_64_bits, integer, scan_integer
+from hashell.model.values import fits_64_bits, integer, scan_integer
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -146,7 +146,7 @@ def _kind(given: str | None, operation: str, actual: str | None, reference: str 
 def _compare(kind: str, actual: str | None, reference: str | None) -> int:
     if actual is None or reference is None:
         return (reference is None) * 1 - (actual is None) * 1
-    if kind == "integer" and in_64_bits(actual) and in_64_bits(reference):
+    if kind == "integer" and fits_64_bits(actual) and fits_64_bits(reference):
         return _order(integer(actual), integer(reference))
     if kind == "number":
         first, second = _number(actual), _number(reference)
@@ -257,10 +257,10 @@ def _date_spec(spec: _Element, now: DateTime) -> bool:
         "weeks": week,
         "weekdays": weekday,
     }
-    return all(_inside(spec.get(name), value) for name, value in values.items())
+    return all(_matches_range(spec.get(name), value) for name, value in values.items())
 
 
-def _inside(text: str | None, value: int) -> bool:
+def _matches_range(text: str | None, value: int) -> bool:
     """Return whether the value is in a range `N`, `N-M`, `N-` or `-M`. A missing range matches any value."""
     if text is None:
         return True

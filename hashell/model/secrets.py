@@ -44,7 +44,7 @@ def has_secrets(cib: _Element) -> bool:
     return cib.find(f"configuration//nvpair[@value='{PLACEHOLDER}']") is not None
 
 
-def cover_secret_argument(line: str, *, keep_length: bool = False) -> str:
+def redact_secret_argument(line: str, *, keep_length: bool = False) -> str:
     """Return a command line with the value of `resource secret … set` redacted."""
     found = re.search(_SET_COMMAND, line)
     if found is None or not re.sub(_SET_OPTIONS, "", found[2]).strip():
@@ -54,35 +54,41 @@ def cover_secret_argument(line: str, *, keep_length: bool = False) -> str:
 
 def has_secret_argument(line: str) -> bool:
     """Check whether a command line passes a value to `resource secret … set`."""
-    return cover_secret_argument(line) != line
+    return redact_secret_argument(line) != line
 
 
-def shown(pair: _Element) -> str:
+def redact_pair_value(pair: _Element) -> str:
     """Return an nvpair's value for display, with secrets redacted."""
-    return HIDDEN if is_secret(pair.get("name", "")) else without_login(pair.get("value", ""))
+    return HIDDEN if is_secret(pair.get("name", "")) else redact_url_password(pair.get("value", ""))
 
 
-def without_login(value: str) -> str:
+def redact_url_password(value: str) -> str:
     """Redact the password of any URL in a value."""
-    return patterns.general(_LOGIN, groups=True).sub(_stars, value) if "://" in value and "@" in value else value
+    return (
+        patterns.compile_re2(_LOGIN, groups=True).sub(_replace_with_placeholder, value)
+        if "://" in value and "@" in value
+        else value
+    )
 
 
-def stands_for_secret(name: str, value: str) -> bool:
+def is_redacted_value(name: str, value: str) -> bool:
     """Return whether a value contains the redaction placeholder instead of the real secret."""
     return f":{HIDDEN}@" in value or (value == HIDDEN and is_secret(name))
 
 
-def without_secrets(configuration: str) -> str:
+def redact_configuration(configuration: str) -> str:
     """Redact the secrets in crm statements or XML."""
-    return masked(configuration, SECRET_PARAMETERS, "=")  # not ":", which would match `vault-secret:Promoted`
+    return redact_named_values(
+        configuration, SECRET_PARAMETERS, "="
+    )  # not ":", which would match `vault-secret:Promoted`
 
 
-def covered(configuration: str) -> str:
+def redact_keeping_columns(configuration: str) -> str:
     """Redact the secrets in crm statements character by character, so that columns stay aligned."""
-    return masked(configuration, SECRET_PARAMETERS, "=", _covers)
+    return redact_named_values(configuration, SECRET_PARAMETERS, "=", _replace_each_character)
 
 
-def masked(
+def redact_named_values(
     text: str,
     names: Iterable[str] = SECRET_NAMES,
     signs: str = "=:",
@@ -93,13 +99,13 @@ def masked(
     The number of lines is preserved. names: globs (`passw*`) or regular expressions (`passw.*`). stars: builds the
     replacement from a match whose groups are the prefix, the value and the suffix.
     """
-    stars = stars or _stars
+    stars = stars or _replace_with_placeholder
     text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
 
     def hide(pattern: str, text: str) -> str:
-        return patterns.general(f"(?is){pattern}", groups=True).sub(stars, text)
+        return patterns.compile_re2(f"(?is){pattern}", groups=True).sub(stars, text)
 
-    name = f"(?:{'|'.join(map(_name, names))})"
+    name = f"(?:{'|'.join(map(_name_regex, names))})"
     before = rf"\b{name}[\"']?[ \t]*[{signs}][ \t]*"
     for quote in "\"'":
         whole, value = f"name={quote}{name}{quote}", f"([^{quote}]*)"
@@ -111,22 +117,22 @@ def masked(
     return hide(rf"({before})([^\s\"',;<>]+)()", text)
 
 
-def masked_lines(lines: Iterable[str], *texts: str) -> list[str]:
+def redact_diff(lines: Iterable[str], *texts: str) -> list[str]:
     """Redact the secrets in the lines of a diff between `texts`. A changed secret still shows as a changed line."""
     told = {
         line: hidden
         for text in texts
-        for line, hidden in zip(text.splitlines(), without_secrets(text).splitlines(), strict=True)
+        for line, hidden in zip(text.splitlines(), redact_configuration(text).splitlines(), strict=True)
     }
     return [line[:1] + told.get(line[1:], line[1:]) for line in lines]
 
 
-def _stars(found: patterns.Match) -> str:
+def _replace_with_placeholder(found: patterns.Match) -> str:
     before, value, after = (part or "" for part in found.groups())
     return f"{before}{HIDDEN}{chr(10) * value.count(chr(10))}{after}"
 
 
-def _covers(found: patterns.Match) -> str:
+def _replace_each_character(found: patterns.Match) -> str:
     import unicodedata  # slow to import and rarely needed
 
     before, value, after = (part or "" for part in found.groups())
@@ -134,7 +140,7 @@ def _covers(found: patterns.Match) -> str:
     return before + "".join(c if c == "\n" else "\uff0a" if wide(c) in "WF" else "*" for c in value) + after
 
 
-def _name(pattern: str) -> str:
+def _name_regex(pattern: str) -> str:
     """Convert a glob or regex into a regex that matches within one name. Globs use only name characters, * and ?."""
     if re.fullmatch(r"[\w*?-]*", pattern):
         return "".join(r"[\w-]*" if c == "*" else r"[\w-]" if c == "?" else re.escape(c) for c in pattern)

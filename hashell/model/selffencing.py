@@ -19,7 +19,7 @@ ATTRIBUTE, MISSING = "#watchdog", "none"
 USUAL_WATCHDOG_MS = 5000
 
 
-def waiting_ms(pairs: Iterable[etree._Element], watchdog_ms: int = 0) -> int:
+def read_watchdog_option_ms(pairs: Iterable[etree._Element], watchdog_ms: int = 0) -> int:
     """Return the stonith-watchdog-timeout among these nvpairs in milliseconds; 0 means no self-fencing.
 
     A negative setting means twice the watchdog timeout.

@@ -13,12 +13,12 @@ EXECUTOR = "lrmd"
 CONTROLLER = "crmd"
 
 
-def written(silent: Mapping[str, int]) -> str | None:
+def format_unresponsive(silent: Mapping[str, int]) -> str | None:
     """Format daemons and the epoch times since which they are unresponsive as `lrmd=1766581234 …`; None if empty."""
     return " ".join(f"{daemon}={since}" for daemon, since in silent.items()) or None
 
 
-def read(value: str) -> dict[str, int]:
+def parse_unresponsive(value: str) -> dict[str, int]:
     """Parse the attribute into daemon names and the epoch times since which they are unresponsive."""
     pairs = (word.partition("=") for word in value.split())
     return {daemon: integer(since) for daemon, _, since in pairs}

@@ -11,13 +11,13 @@ _FOREIGN = re.compile("[\x7f-\x9f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 _CONTROL = re.compile("\x1b\\[[\\d;]*m|[\x00-\x08\x0b-\x1f]")
 
 
-def guard(stream: TextIO) -> None:
+def sanitize_stream(stream: TextIO) -> None:
     """Make a stream replace C1 and bidirectional controls with U+FFFD. ESC is kept, since hashell uses it too."""
     write = stream.write
     stream.write = lambda text: write(_FOREIGN.sub("\ufffd", text))  # type: ignore[method-assign]
 
 
-def harmless(text: str) -> str:
+def strip_controls(text: str) -> str:
     """Remove colour sequences and all control characters except tab and newline."""
     return text if text.isprintable() else _FOREIGN.sub("", _CONTROL.sub("", text))
 

@@ -15,7 +15,7 @@ from typing import TypeAlias
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.secrets import shown
+from hashell.model.secrets import redact_pair_value
 from hashell.model.xmltext import canonical
 
 Element: TypeAlias = etree._Element
@@ -31,7 +31,7 @@ _ORDERED = ("group", "fencing-topology")
 
 
 @dataclass(frozen=True)
-class Clash:
+class MergeConflict:
     """A merge conflict: the object, the affected part, and a summary of each version ("" if deleted)."""
 
     owner: str
@@ -45,14 +45,14 @@ class Clash:
 
 
 @dataclass(frozen=True)
-class Merged:
+class MergeResult:
     """The result of a merge. `root` must not be used if there are conflicts."""
 
     root: Element
-    clashes: tuple[Clash, ...]
+    clashes: tuple[MergeConflict, ...]
 
 
-def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> Merged:
+def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> MergeResult:
     """Apply the configuration changes from `base` to `mine` to a copy of `current`, keeping status and counters.
 
     settled: resolved conflicts by object id; True selects `mine`.
@@ -63,18 +63,18 @@ def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, 
     configuration = work.element(*(etree.Element("configuration") if part is None else part for part in parts))
     old = root.find("configuration")
     if configuration is not None and old is not None:
-        work.put_in_one_place(configuration, old)
-        _separate(configuration, old)
+        work.deduplicate_resources(configuration, old)
+        _deduplicate_ids(configuration, old)
         root.replace(old, configuration)
     elif configuration is not None:
         root.insert(0, configuration)
     schema = mine.get("validate-with")
     if schema and schema != base.get("validate-with"):
         root.set("validate-with", schema)
-    return Merged(root, tuple(work.clashes))
+    return MergeResult(root, tuple(work.clashes))
 
 
-def _separate(configuration: Element, theirs: Element) -> None:
+def _deduplicate_ids(configuration: Element, theirs: Element) -> None:
     """Give unique ids to nested elements whose ids collide after a merge.
 
     A renamed object can keep its nested ids, and the merge may restore the original object next to it.
@@ -94,26 +94,26 @@ def _separate(configuration: Element, theirs: Element) -> None:
 
 class _Merge:
     def __init__(self, settled: Mapping[str, bool]) -> None:
-        self.clashes: list[Clash] = []
+        self.clashes: list[MergeConflict] = []
         self._settled = settled
 
-    def _takes_mine(self, clash: Clash) -> bool:
+    def _takes_mine(self, clash: MergeConflict) -> bool:
         """Return whether a conflict was resolved in favour of `mine`, and record it if it is unresolved."""
         if clash.owner not in self._settled:
             self.clashes.append(clash)
         return self._settled.get(clash.owner, False)
 
-    def put_in_one_place(self, configuration: Element, theirs: Element) -> None:
+    def deduplicate_resources(self, configuration: Element, theirs: Element) -> None:
         """Remove the duplicate of a resource that the two sides moved to different parents, such as two groups."""
         found: dict[str, list[Element]] = {}
         for resource in configuration.iterfind("resources//*[@id]"):
             if resource.tag in _RESOURCES:
                 found.setdefault(resource.get("id", ""), []).append(resource)
-        holders = {each.get("id", ""): _holder(each) for each in theirs.iterfind("resources//*[@id]")}
+        holders = {each.get("id", ""): _describe_parent(each) for each in theirs.iterfind("resources//*[@id]")}
         for name, places in found.items():
             for place in places[1:]:
-                kept, other = (place, places[0]) if _holder(place) == holders.get(name) else (places[0], place)
-                if self._takes_mine(Clash(name, "the place", _holder(kept), _holder(other))):
+                kept, other = (place, places[0]) if _describe_parent(place) == holders.get(name) else (places[0], place)
+                if self._takes_mine(MergeConflict(name, "the place", _describe_parent(kept), _describe_parent(other))):
                     kept, other = other, kept
                 above = other.getparent()
                 if above is not None:
@@ -122,19 +122,23 @@ class _Merge:
 
     def element(self, base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
         """Merge three versions of an element. Return None if it is deleted."""
-        if same(mine, base) or same(mine, theirs):
+        if are_elements_equal(mine, base) or are_elements_equal(mine, theirs):
             return copy.deepcopy(theirs)
-        if same(theirs, base):
+        if are_elements_equal(theirs, base):
             return copy.deepcopy(mine)
         found = [one for one in (mine, theirs, base) if one is not None]
         gone = mine is None or theirs is None
-        if not divisible(found[0]) or ((gone or base is None) and not _collects(found[0])):
-            return _mine_over(base, mine, theirs) if self._takes_mine(_clash(mine, theirs)) else copy.deepcopy(theirs)
-        sides = [_emptied(found[0]) if one is None else one for one in (base, mine, theirs)]
-        result = self._inside(*sides)
+        if not is_divisible(found[0]) or ((gone or base is None) and not _is_pure_container(found[0])):
+            return (
+                _prefer_mine(base, mine, theirs)
+                if self._takes_mine(_build_conflict(mine, theirs))
+                else copy.deepcopy(theirs)
+            )
+        sides = [_empty_copy(found[0]) if one is None else one for one in (base, mine, theirs)]
+        result = self._merge_contents(*sides)
         return None if gone and not len(result) else result
 
-    def _inside(self, base: Element, mine: Element, theirs: Element) -> Element:
+    def _merge_contents(self, base: Element, mine: Element, theirs: Element) -> Element:
         result = etree.Element(theirs.tag)
         self._attributes(base, mine, theirs, result)
         old, ours, others = children_by_key(base), children_by_key(mine), children_by_key(theirs)
@@ -143,7 +147,7 @@ class _Merge:
         if theirs.tag in _ORDERED and len({tuple(_members(side)) for side in (old, ours, others)}) == 3:
             name = theirs.get("id", str(theirs.tag))
             mine_leads = self._takes_mine(
-                Clash(name, "the order", " ".join(_members(others)), " ".join(_members(ours)))
+                MergeConflict(name, "the order", " ".join(_members(others)), " ".join(_members(ours)))
             )
         for key in _order(list(ours), list(others)) if mine_leads else _order(list(others), list(ours)):
             child = merged[key]
@@ -156,12 +160,14 @@ class _Merge:
             was, ours, other = (side.get(name) for side in (base, mine, theirs))
             value = other if ours == was else ours
             if ours not in (was, other) and other != was:
-                value = ours if self._takes_mine(Clash(owner_of(theirs), name, other or "", ours or "")) else other
+                value = (
+                    ours if self._takes_mine(MergeConflict(owner_of(theirs), name, other or "", ours or "")) else other
+                )
             if value is not None:
                 result.set(name, value)
 
 
-def _mine_over(base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
+def _prefer_mine(base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
     """Return `mine`, plus the changes that only `theirs` made to parameters or operation attributes."""
     result = copy.deepcopy(mine)
     if base is None or result is None or theirs is None:
@@ -186,7 +192,7 @@ def _value(pairs: Mapping[str, Element], name: str) -> str | None:
     return pairs[name].get("value") if name in pairs else None
 
 
-def same(one: Element | None, other: Element | None) -> bool:
+def are_elements_equal(one: Element | None, other: Element | None) -> bool:
     """Return whether two elements are equal, or both None.
 
     Tail text is ignored, and so is attribute order, which can change when an element is rewritten.
@@ -206,7 +212,7 @@ def is_set(element: Element) -> bool:
     return (element.tag in _SETS or of_node) and element.find("rule") is None and element.get("id-ref") is None
 
 
-def divisible(element: Element) -> bool:
+def is_divisible(element: Element) -> bool:
     """Return whether an element's children and attributes are merged individually."""
     parent = element.getparent()
     return (
@@ -217,13 +223,13 @@ def divisible(element: Element) -> bool:
     )
 
 
-def _collects(element: Element) -> bool:
+def _is_pure_container(element: Element) -> bool:
     """Return whether the element is a pure container, for which missing and empty are equivalent."""
     parent = element.getparent()
     return is_set(element) or element.tag == "operations" or (parent is not None and parent.tag == "configuration")
 
 
-def _emptied(element: Element) -> Element:
+def _empty_copy(element: Element) -> Element:
     """Return a childless copy that stands in for a missing element."""
     return etree.Element(element.tag, {str(name): str(value) for name, value in element.items()})
 
@@ -264,7 +270,7 @@ def _order(order: list[Key], further: list[Key]) -> list[Key]:
     return order
 
 
-def _holder(resource: Element) -> str:
+def _describe_parent(resource: Element) -> str:
     """Describe a resource's parent for a conflict message."""
     above = resource.getparent()
     return "by itself" if above is None or above.tag not in _RESOURCES else f"in {above.get('id')}"
@@ -281,18 +287,20 @@ def owner_of(element: Element) -> str:
     return node.get("uname") or node.get("id") or str(node.tag)
 
 
-def _clash(mine: Element | None, theirs: Element | None) -> Clash:
+def _build_conflict(mine: Element | None, theirs: Element | None) -> MergeConflict:
     present = theirs if theirs is not None else mine
     assert present is not None
     owner = owner_of(present)
     if present.tag == "nvpair":
-        return Clash(owner, present.get("name", ""), *("" if one is None else shown(one) for one in (theirs, mine)))
+        return MergeConflict(
+            owner, present.get("name", ""), *("" if one is None else redact_pair_value(one) for one in (theirs, mine))
+        )
     what = "" if present.get("id") == owner else f"{present.tag} {present.get('name') or ''}".strip()
-    return Clash(owner, what, *("" if one is None else _short(one) for one in (theirs, mine)))
+    return MergeConflict(owner, what, *("" if one is None else _summarize(one) for one in (theirs, mine)))
 
 
-def _short(element: Element) -> str:
+def _summarize(element: Element) -> str:
     """Summarize an element's values, with secrets redacted."""
-    values = [f"{pair.get('name')}={shown(pair)}" for pair in element.iter("nvpair")]
+    values = [f"{pair.get('name')}={redact_pair_value(pair)}" for pair in element.iter("nvpair")]
     values += [f"{name!s}={value!s}" for name, value in element.items() if name not in ("id", "name")]
     return " ".join(values) or "there"

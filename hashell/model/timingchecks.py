@@ -13,7 +13,7 @@ from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.durations import milliseconds
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.selffencing import parse_option
 
 #: The fence agents that use sbd disks, and the parameter that names the disks.
@@ -84,7 +84,7 @@ def read_settings(query: CibQuery) -> TimingSettings:
         return TimingSettings(sbd_devices=devices, tickets=tickets)
     dc = query.option("dc-version")
     ignores_quorum = query.option("no-quorum-policy").lower() == "ignore"
-    return TimingSettings(option, ignores_quorum, bool(dc) and OUR_MARK not in dc, devices, tickets)
+    return TimingSettings(option, ignores_quorum, bool(dc) and HASHELL_MARKER not in dc, devices, tickets)
 
 
 def _to_seconds(text: str | None) -> float:

@@ -18,7 +18,7 @@ _STANDBY, _MAINTENANCE = "hashell-migration-standby", "hashell-migration-mainten
 
 
 @dataclass(frozen=True)
-class Turn:
+class RollingMarker:
     """A step of a rolling operation that is in progress or was interrupted."""
 
     node: str  # the node in standby; "" if the whole cluster is in maintenance mode
@@ -40,27 +40,27 @@ def command(work: str) -> str:
     return "cluster upgrade" if work in (INSTALL, RUN) else f"cluster migrate --to {work}"
 
 
-def mark(cib: etree._Element, turn: Turn) -> str:
+def build_marker_id(cib: etree._Element, turn: RollingMarker) -> str:
     """Return the nvpair id that marks a rolling operation's step in the CIB."""
     ids = {node.get("uname"): node.get("id", "") for node in _nodes(cib)}
     beginning = f"{_STANDBY}-{ids[turn.node]}" if turn.node else _MAINTENANCE
     return f"{beginning}-{turn.work}-{ids.get(turn.by, '')}"
 
 
-def is_mark(ident: str) -> bool:
+def is_marker_id(ident: str) -> bool:
     return ident.startswith((_STANDBY, _MAINTENANCE))
 
 
-def turns_in(cib: etree._Element) -> list[Turn]:
+def find_rolling_markers(cib: etree._Element) -> list[RollingMarker]:
     """Return the unfinished rolling operation steps that are marked in the CIB."""
     names = {node.get("id", ""): node.get("uname", "") for node in _nodes(cib)}
 
-    def marked(owner: etree._Element, name: str, beginning: str) -> Iterator[Turn]:
+    def marked(owner: etree._Element, name: str, beginning: str) -> Iterator[RollingMarker]:
         for pair in owner.iter("nvpair"):
             ident = pair.get("id", "")
             if ident.startswith(beginning):
                 work, _, by = ident.removeprefix(beginning).partition("-")
-                yield Turn(name, work, names.get(by, ""))
+                yield RollingMarker(name, work, names.get(by, ""))
 
     found = [
         turn
@@ -77,9 +77,9 @@ def _nodes(cib: etree._Element) -> list[etree._Element]:
 
 def in_standby(cib: etree._Element) -> list[str]:
     """Return the nodes that a rolling operation has put in standby."""
-    return [turn.node for turn in turns_in(cib) if turn.node]
+    return [turn.node for turn in find_rolling_markers(cib) if turn.node]
 
 
 def in_maintenance(cib: etree._Element) -> bool:
     """Return whether a rolling operation has put the cluster in maintenance mode."""
-    return any(not turn.node for turn in turns_in(cib))
+    return any(not turn.node for turn in find_rolling_markers(cib))

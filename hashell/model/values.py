@@ -56,13 +56,13 @@ def integer_of(element: etree._Element, name: str, default: int = 0) -> int:
     return integer(element.get(name), default)
 
 
-def in_64_bits(text: str) -> bool:
+def fits_64_bits(text: str) -> bool:
     """Return whether `text` starts with an integer that fits in 64 bits."""
     match = _INTEGER.match(text)
     return match is not None and LL_MIN <= _decimal(match.group(1)) <= LL_MAX
 
 
-def in_calendar(epoch: float) -> float:
+def clamp_epoch(epoch: float) -> float:
     """Clamp epoch seconds to the range that datetime can display, since a CIB may hold any number."""
     return min(max(epoch, 0), _LAST_SECOND)
 

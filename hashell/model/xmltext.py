@@ -30,12 +30,12 @@ def escape_attribute(value: str) -> str:
     return _ATTRIBUTE.sub(_escape, value)
 
 
-def representable(text: str) -> str:
+def replace_invalid_xml(text: str) -> str:
     """Replace characters that XML cannot store with U+FFFD, as needed for arbitrary agent output."""
     return _NOT_XML.sub("\ufffd", text)
 
 
-def literal(text: str) -> str:
+def xpath_literal(text: str) -> str:
     """Quote text as an XPath string expression, even if it contains both kinds of quotes."""
     if "'" not in text:
         return f"'{text}'"
@@ -56,7 +56,7 @@ def canonical(element: etree._Element) -> bytes:
 _HAS_TEXT = etree.XPath("boolean(.//text())")
 
 
-def _by_libxml2(element: etree._Element, indented: bool = False) -> str | None:
+def _serialize_with_libxml2(element: etree._Element, indented: bool = False) -> str | None:
     """Serialize with libxml2, which is ten times faster. Return None if the output could differ from Pacemaker's."""
     text = etree.tostring(element, encoding="unicode", with_tail=False, pretty_print=indented)
     other = "&#" in text or "\x7f" in text or "<?" in text or "xmlns" in text or _HAS_TEXT(element)
@@ -65,7 +65,7 @@ def _by_libxml2(element: etree._Element, indented: bool = False) -> str | None:
 
 def compact(element: etree._Element, omit: frozenset[str] = frozenset()) -> str:
     """Serialize an element without white space, leaving out the attributes in `omit` throughout the tree."""
-    text = _by_libxml2(element)
+    text = _serialize_with_libxml2(element)
     if text is not None:
         if not omit:
             return text
@@ -106,7 +106,7 @@ def _write(element: etree._Element, write: _Writer, omit: frozenset[str], level:
 
 def pretty(element: etree._Element, level: int = 0) -> str:
     """Serialize as in CIB files and `cibadmin -Q`: one element per line, two-space indents, trailing newline."""
-    text = _by_libxml2(element, indented=True) if not level else None
+    text = _serialize_with_libxml2(element, indented=True) if not level else None
     if text is not None:
         return text
     out = StringIO()
@@ -114,7 +114,7 @@ def pretty(element: etree._Element, level: int = 0) -> str:
     return out.getvalue()
 
 
-def unpacked(data: bytes) -> bytes:
+def decompress_cib(data: bytes) -> bytes:
     """Decompress a CIB file's content if it is bzip2. Raises OSError or ValueError if it is corrupt."""
     if not data.startswith(b"BZh"):
         return data

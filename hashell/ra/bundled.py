@@ -8,7 +8,7 @@ from pathlib import Path
 AGENTS = Path(__file__).parent / "agents"
 PROVIDER = "hashell"
 # Bundled agents that serve as a fallback for a provider's agent that is not installed.
-STANDS_IN = {"heartbeat": ("Dummy", "IPaddr2", "Stateful"), "pacemaker": ("Dummy", "Stateful")}
+FALLBACK_AGENTS = {"heartbeat": ("Dummy", "IPaddr2", "Stateful"), "pacemaker": ("Dummy", "Stateful")}
 # Embedded nodes cannot use the system's agent: it needs root, and every node would see the address.
 FIRST_WHEN_EMBEDDED = frozenset({"ocf:heartbeat:IPaddr2"})
 # Helpers for third-party agents: ocf-shellfuncs, and replacements for Pacemaker's tools.
@@ -30,10 +30,10 @@ def _ocf_files(provider: str) -> dict[str, Path]:
     ours = _files(AGENTS / "ocf")
     if provider == PROVIDER:
         return ours
-    if provider not in STANDS_IN:
+    if provider not in FALLBACK_AGENTS:
         return {}
     # A provider may also have a directory of agents that are not available as ocf:hashell.
-    return {name: ours[name] for name in STANDS_IN[provider]} | _files(AGENTS / provider)
+    return {name: ours[name] for name in FALLBACK_AGENTS[provider]} | _files(AGENTS / provider)
 
 
 def _files(folder: Path) -> dict[str, Path]:
@@ -63,10 +63,10 @@ def command(path: Path, python: str) -> list[str]:
     return ["/bin/sh", str(path)]
 
 
-def given(path: Path) -> dict[str, str]:
+def implied_parameters(path: Path) -> dict[str, str]:
     """Return the parameters that a bundled agent implies, unlike the system agent of the same name."""
     return {"nodad": "true"} if path == AGENTS / "ocf/IPaddr2" else {}
 
 
-def runnable(path: Path) -> bool:
+def is_runnable(path: Path) -> bool:
     return path.is_file() and (os.access(path, os.X_OK) or path.is_relative_to(AGENTS))

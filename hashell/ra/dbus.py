@@ -88,7 +88,7 @@ class SystemBus:
         while True:
             try:
                 async with self._slots:
-                    bus = await self._connected()
+                    bus = await self._ensure_connected()
                     reply = await self._call_once(bus, destination, path, interface, member, signature, *body)
                 self._has_answered, self.outage = True, ""
                 return reply
@@ -114,7 +114,7 @@ class SystemBus:
                 await asyncio.wait([self._ending], timeout=_CLOSE_SECONDS)
             _release(bus, self._loop)
 
-    async def _connected(self) -> Any:
+    async def _ensure_connected(self) -> Any:
         async with self._connecting:
             if self._bus is None or not self._bus.connected:
                 await self._connect()
@@ -137,7 +137,7 @@ class SystemBus:
             raise BusLost(str(error) or "no answer") from None
         self._greeted = False
         self._ending = asyncio.ensure_future(self._bus.wait_for_disconnect())
-        self._ending.add_done_callback(_take_note)
+        self._ending.add_done_callback(_consume_exception)
         self._bus.add_message_handler(self._message)
         for rule in self._matches:
             await self._call_once(self._bus, _BUS, _BUS_PATH, _BUS, "AddMatch", "s", rule)
@@ -166,7 +166,7 @@ class SystemBus:
             self._on_signal(message.interface or "", message.member or "", list(message.body))
 
 
-def _take_note(ending: asyncio.Future[Any]) -> None:
+def _consume_exception(ending: asyncio.Future[Any]) -> None:
     """Consume the disconnect exception. The failed calls already report it, and nothing awaits this future."""
     if not ending.cancelled():
         ending.exception()

@@ -40,7 +40,7 @@ def plugin_names() -> list[str]:
     for root in (PLUGINS, _PLUGINS_64):
         names.update(p.stem for p in root.glob("stonith2/*.so") if p.stem not in _SCRIPT_RUNNERS)
         for runner in _SCRIPT_RUNNERS:
-            names.update(f"{runner}/{p.name}" for p in root.glob(f"{runner}/*") if bundled.runnable(p))
+            names.update(f"{runner}/{p.name}" for p in root.glob(f"{runner}/*") if bundled.is_runnable(p))
     return sorted(names)
 
 
@@ -90,7 +90,7 @@ class FenceAgents:
                 entries = list(folder.iterdir())
             except OSError:
                 continue
-            found.update(p.name for p in entries if p.name.startswith("fence_") and bundled.runnable(p))
+            found.update(p.name for p in entries if p.name.startswith("fence_") and bundled.is_runnable(p))
         return sorted(found.union(plugin_names()))
 
     def path(self, name: str) -> Path | None:
@@ -99,7 +99,7 @@ class FenceAgents:
         if "/" in name or "\0" in name:
             return None
         for path in candidate_paths(name, self._env.get("PATH", "")):
-            if bundled.runnable(path):
+            if bundled.is_runnable(path):
                 return path
         return bundled.fence_path(name) if self._with_bundled else None
 

@@ -13,7 +13,7 @@ from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.ra import bundled
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
@@ -73,7 +73,9 @@ class LsbClass:
 
     def types(self, provider: str) -> list[str]:
         with contextlib.suppress(OSError):
-            return sorted(p.name for p in self._folder.iterdir() if bundled.runnable(p) and not p.name.startswith("."))
+            return sorted(
+                p.name for p in self._folder.iterdir() if bundled.is_runnable(p) and not p.name.startswith(".")
+            )
         return []
 
     def path(self, agent: AgentId) -> Path | None:
@@ -102,7 +104,7 @@ class LsbClass:
                 text = file.read(_HEADER_LIMIT)
         except OSError as error:
             raise HashellError(MetadataFailed(agent=str(agent), problem=str(error))) from None
-        return _metadata(agent.type, header(text))
+        return _metadata(agent.type, parse_init_info(text))
 
     async def run(self, job: AgentJob) -> OperationResult:
         from hashell.ra.process import RunningProcess
@@ -128,7 +130,7 @@ class LsbClass:
         return replace(outcome, reason="") if outcome.status == ExecStatus.DONE else outcome
 
 
-def header(text: str) -> dict[str, str]:
+def parse_init_info(text: str) -> dict[str, str]:
     """Parse a script's INIT INFO block, joining continuation lines."""
     fields: dict[str, str] = {}
     name = ""
@@ -149,8 +151,8 @@ def _metadata(name: str, fields: Mapping[str, str]) -> str:
     agent = etree.Element("resource-agent", {"name": name, "version": "0.1"})
     etree.SubElement(agent, "version").text = "1.1"
     short = fields.get("Short-Description", f"init script {name}")
-    etree.SubElement(agent, "longdesc", {"lang": "en"}).text = representable(fields.get("Description", short))
-    etree.SubElement(agent, "shortdesc", {"lang": "en"}).text = representable(short)
+    etree.SubElement(agent, "longdesc", {"lang": "en"}).text = replace_invalid_xml(fields.get("Description", short))
+    etree.SubElement(agent, "shortdesc", {"lang": "en"}).text = replace_invalid_xml(short)
     etree.SubElement(agent, "parameters")
     actions = etree.SubElement(agent, "actions")
     for action, timeout, interval in _ACTIONS:
@@ -159,5 +161,5 @@ def _metadata(name: str, fields: Mapping[str, str]) -> str:
     special = etree.SubElement(agent, "special", {"tag": "LSB"})
     for field in _SPECIAL:
         if field in fields:
-            etree.SubElement(special, field).text = representable(fields[field])
+            etree.SubElement(special, field).text = replace_invalid_xml(fields[field])
     return etree.tostring(agent, encoding="unicode", pretty_print=True)

@@ -17,11 +17,11 @@ from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.environment import ocf_environment
 from hashell.ra.results import not_installed, process_outcome, start_failure
-from hashell.ra.startfaults import is_script, start_fault
+from hashell.ra.startfaults import explain_exec_error, is_script
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
-    from hashell.ra.address.keeper import AddressKeeper
+    from hashell.ra.address.keeper import AddressDispatcher
     from hashell.ra.orphans import AgentRecord
     from hashell.ra.process import RunningProcess
 
@@ -38,7 +38,7 @@ class OcfClass:
     """
 
     name = "ocf"
-    addresses: AddressKeeper | None = None
+    addresses: AddressDispatcher | None = None
 
     def __init__(
         self,
@@ -61,7 +61,7 @@ class OcfClass:
         self._cwd = cwd
 
     def providers(self) -> list[str]:
-        found = {bundled.PROVIDER, *bundled.STANDS_IN} if self._with_bundled else set()
+        found = {bundled.PROVIDER, *bundled.FALLBACK_AGENTS} if self._with_bundled else set()
         for folder in self._folders:
             if folder.is_dir():
                 found.update(p.name for p in folder.iterdir() if p.is_dir() and not p.name.startswith("."))
@@ -71,18 +71,18 @@ class OcfClass:
         found = set(bundled.ocf_types(provider) if self._with_bundled else ())
         for folder in [folder / provider for folder in self._folders if provider]:
             if folder.is_dir():
-                found.update(p.name for p in folder.iterdir() if self._offered(p))
+                found.update(p.name for p in folder.iterdir() if self._is_listed(p))
         return sorted(found)
 
-    def _offered(self, path: Path) -> bool:
+    def _is_listed(self, path: Path) -> bool:
         """Return whether to list a file as an agent. The user's own scripts count even if not executable."""
         if path.name.startswith(".") or path.name.endswith("~"):
             return False
-        return bundled.runnable(path) or (self._own in path.parents and is_script(path))
+        return bundled.is_runnable(path) or (self._own in path.parents and is_script(path))
 
     def path(self, agent: AgentId) -> Path | None:
         """Return the agent's path, or None. The user's agents come first, then the system's, then bundled ones."""
-        if not _plain(agent.provider) or not _plain(agent.type):
+        if not _is_plain_name(agent.provider) or not _is_plain_name(agent.type):
             return None
         ours = bundled.ocf_path(agent.provider, agent.type) if self._with_bundled else None
         for folder in self._folders:
@@ -108,7 +108,7 @@ class OcfClass:
         try:
             process = await self._start(path, job, _METADATA_LIMIT)
         except OSError as error:
-            problem, remedy = start_fault(path, error)
+            problem, remedy = explain_exec_error(path, error)
             raise HashellError(MetadataFailed(agent=str(agent), problem=problem, advice=remedy)) from None
         except ValueError as error:
             raise HashellError(MetadataFailed(agent=str(agent), problem=str(error))) from None
@@ -129,7 +129,7 @@ class OcfClass:
         if self.addresses is None:
             return await self._run(path, job)
         # A user's own agent is always executed, even if it is named IPaddr2.
-        known = None if self._own in path.parents else bundled.given(path)
+        known = None if self._own in path.parents else bundled.implied_parameters(path)
         return await self.addresses.run(job, lambda job: self._run(path, job), known)
 
     async def _run(self, path: Path, job: AgentJob) -> OperationResult:
@@ -154,6 +154,6 @@ class OcfClass:
         return await RunningProcess.begin(argv, env=env, cwd=self._cwd, limit=limit, record=self._record)
 
 
-def _plain(name: str) -> bool:
+def _is_plain_name(name: str) -> bool:
     """Return whether `name` is a single path component, which prevents path traversal from the CIB."""
     return bool(name) and "/" not in name and "\0" not in name and name not in (".", "..")

@@ -13,7 +13,7 @@ import os
 import signal
 from pathlib import Path
 
-_PATIENCE = 5.0
+_EXIT_TIMEOUT = 5.0
 _POLL = 0.01
 
 log = logging.getLogger(__name__)
@@ -32,7 +32,7 @@ class AgentRecord:
         """Record an agent that was started as a process group leader."""
         try:
             self._folder.mkdir(parents=True, exist_ok=True)
-            (self._folder / str(pid)).write_text(_started(pid))
+            (self._folder / str(pid)).write_text(_start_time(pid))
         except OSError as error:
             log.warning("cannot record a running agent in %s: %s", self._folder, error.strerror)
 
@@ -41,7 +41,7 @@ class AgentRecord:
         with contextlib.suppress(OSError):
             (self._folder / str(pid)).unlink()
 
-    async def end_former(self) -> int:
+    async def kill_orphans(self) -> int:
         """Kill the agents left by a previous daemon, wait for them to exit, and return their number."""
         try:
             pids = sorted(int(entry.name) for entry in self._folder.iterdir() if entry.name.isdecimal())
@@ -52,7 +52,7 @@ class AgentRecord:
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(pid, signal.SIGKILL)
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_EXIT_TIMEOUT):
                 while any(self._runs(pid) for pid in found):
                     await asyncio.sleep(_POLL)
         for pid in pids:
@@ -66,10 +66,10 @@ class AgentRecord:
             noted = (self._folder / str(pid)).read_text(errors="replace")
         except OSError:
             return False
-        return bool(noted) and noted == _started(pid)
+        return bool(noted) and noted == _start_time(pid)
 
 
-def _started(pid: int) -> str:
+def _start_time(pid: int) -> str:
     """Return a process's start time in ticks since boot, or '' if it has exited or is a zombie."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

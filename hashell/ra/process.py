@@ -257,18 +257,18 @@ class RunningProcess:
                 code = await asyncio.shield(self._exited)
         except TimeoutError:
             self.kill_group()
-            await self._gone()
+            await self._wait_after_kill()
             self._close()
             return ProcessResult(None, self.stdout.text(), self.stderr.text(), timed_out=True)
         except asyncio.CancelledError:
             self.kill_group()
-            await self._gone()
+            await self._wait_after_kill()
             self._close()
             raise
         self._close()
         return ProcessResult(code, self.stdout.text(), self.stderr.text())
 
-    async def _gone(self) -> None:
+    async def _wait_after_kill(self) -> None:
         """Wait up to 5 s for a killed process, which may survive SIGKILL in uninterruptible sleep."""
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(asyncio.shield(self._exited), 5.0)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 
 from hashell.model.excerpts import extract_excerpt
 from hashell.model.operation import Operation
-from hashell.model.secrets import HIDDEN, PLACEHOLDER, SECRET_PARAMETERS, is_secret, masked
+from hashell.model.secrets import HIDDEN, PLACEHOLDER, SECRET_PARAMETERS, is_secret, redact_named_values
 from hashell.model.values import boolean
 
 #: Shorter values are redacted only as whole words: they also occur inside ordinary ones.
@@ -40,4 +40,4 @@ def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> 
 
 def redact_assignments(line: str) -> str:
     """Hide unknown secrets that are recognizable by their form: `password=VALUE`, and passwords in URLs."""
-    return masked(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line
+    return redact_named_values(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line

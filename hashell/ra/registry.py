@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from hashell.ra.orphans import AgentRecord
 
 
-def agent_folder(settings: NodeSettings) -> Path:
+def agent_working_directory(settings: NodeSettings) -> Path:
     """Return the agents' working directory: the cores directory if it exists, or / (docs/reference/daemons.md 6.2)."""
     cores = settings.state_dir / "cores"
     return cores if cores.is_dir() else Path("/")
@@ -53,7 +53,7 @@ def standard_classes(
     `with_bundled` is false for a Pacemaker cluster, which cannot run hashell's agents.
     """
     env = daemon_environment(settings, os.environ if inherited is None else inherited, python)
-    cwd = agent_folder(settings)
+    cwd = agent_working_directory(settings)
     stonith = StonithClass(FenceAgents(env, python, cwd, with_bundled=with_bundled))
     classes: list[AgentClass] = [OcfClass(settings, env, python, cwd, record, with_bundled=with_bundled), stonith]
     if not settings.embedded:
@@ -129,13 +129,13 @@ class AgentRegistry:
 
     async def metadata(self, agent: AgentId, *, fresh: bool = False) -> AgentMetadata:
         """Return the agent's parsed metadata. Raises HashellError if it is unavailable or invalid."""
-        return self._parsed(agent, await self.metadata_text(agent, fresh=fresh))
+        return self._parse(agent, await self.metadata_text(agent, fresh=fresh))
 
     def known_metadata(self, agent: AgentId) -> AgentMetadata | None:
         """Return the cached metadata without running the agent, or None. Raises HashellError."""
         with suppress(OSError):
             if text := self._known(agent):
-                return self._parsed(agent, text)
+                return self._parse(agent, text)
         return None
 
     def _known(self, agent: AgentId) -> str:
@@ -143,7 +143,7 @@ class AgentRegistry:
         stamp, text = self._texts.get(agent) or (None, "")
         return text if text and stamp == self.get(agent.klass).stamp(agent) else ""
 
-    def _parsed(self, agent: AgentId, text: str) -> AgentMetadata:
+    def _parse(self, agent: AgentId, text: str) -> AgentMetadata:
         klass = self.get(agent.klass)
         try:
             return parse_metadata(text, str(agent))
@@ -151,7 +151,7 @@ class AgentRegistry:
             path = klass.path(agent) if isinstance(klass, OcfClass) else None
             raise HashellError(
                 *(
-                    one.but(path=str(path)) if path and isinstance(one, BadAgentMetadata) else one
+                    one.copy_with(path=str(path)) if path and isinstance(one, BadAgentMetadata) else one
                     for one in error.diagnostics
                 )
             ) from None

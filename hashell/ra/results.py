@@ -10,7 +10,7 @@ from hashell.model.agentcodes import OCF_CODES, ExecStatus, OcfCode
 from hashell.model.durations import readable_interval
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentId
-from hashell.ra.startfaults import start_fault
+from hashell.ra.startfaults import explain_exec_error
 
 if TYPE_CHECKING:
     from hashell.ra.process import ProcessResult
@@ -41,7 +41,7 @@ def process_outcome(result: ProcessResult, timeout: float) -> OperationResult:
 
 def start_failure(error: OSError, agent: AgentId, path: Path) -> OperationResult:
     """Return the result for an agent that exists but could not be executed."""
-    problem, remedy = start_fault(path, error)
+    problem, remedy = explain_exec_error(path, error)
     why = f"{problem} ({remedy})" if remedy else problem
     if isinstance(error, FileNotFoundError):
         return not_installed(agent, why)

@@ -6,7 +6,7 @@ import errno
 from pathlib import Path
 
 
-def start_fault(path: Path, error: OSError) -> tuple[str, str]:
+def explain_exec_error(path: Path, error: OSError) -> tuple[str, str]:
     """Return the cause of an exec failure and its remedy ("" if unknown)."""
     if isinstance(error, PermissionError):
         return f"{path} is not executable", f"chmod +x {path}"

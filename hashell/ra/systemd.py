@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 
@@ -129,7 +129,7 @@ def description(text: str, unit: str) -> str:
 def _metadata(name: str, about: str) -> str:
     agent = etree.Element("resource-agent", {"name": name, "version": "0.1"})
     etree.SubElement(agent, "version").text = "1.1"
-    etree.SubElement(agent, "longdesc", {"lang": "en"}).text = representable(about)
+    etree.SubElement(agent, "longdesc", {"lang": "en"}).text = replace_invalid_xml(about)
     etree.SubElement(agent, "shortdesc", {"lang": "en"}).text = f"systemd unit file for {name}"
     etree.SubElement(agent, "parameters")
     actions = etree.SubElement(agent, "actions")

@@ -38,7 +38,7 @@ _CHANGING = ("activating", "deactivating")
 _REFUSED = ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired")
 _NO_UNIT = (f"{_SERVICE}.NoSuchUnit", f"{_SERVICE}.LoadFailed", f"{_SERVICE}.UnitMasked")
 _NO_METHOD = "org.freedesktop.DBus.Error.UnknownMethod"
-_LONGEST_LOOK_SECONDS = 2.0
+_MAX_POLL_SECONDS = 2.0
 _JOBS_REMEMBERED = 256
 _DIAGNOSIS_TIMEOUT = 3.0
 #: Seconds before the previous monitor from which a unit's messages may explain its failure.
@@ -82,7 +82,7 @@ class UnitJobs:
         if journal.setting and unit.endswith(".service"):
             outcome = await self._property(path, "Result", f"{_SERVICE}.Service")
             if outcome in ("exit-code", "signal", "core-dump"):
-                reason = f"failed: {_end(outcome, journal.status)} in {await self._name_command(path, journal.setting)}"
+                reason = f"failed: {_describe_exit(outcome, journal.status)} in {await self._name_command(path, journal.setting)}"
         elif dependency := await self._find_failed_dependency(path):
             reason = f"{unit} requires {dependency}, which has failed"
             journal = await read_journal(self._journalctl, dependency, since)
@@ -120,7 +120,7 @@ class UnitJobs:
         if action is None:
             reason = f"systemd units have no action {job.action}"
             return OperationResult(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED, reason)
-        look = min(_LONGEST_LOOK_SECONDS, job.timeout / 10) if job.timeout else _LONGEST_LOOK_SECONDS
+        look = min(_MAX_POLL_SECONDS, job.timeout / 10) if job.timeout else _MAX_POLL_SECONDS
         try:
             async with asyncio.timeout(job.timeout or None):
                 await self._adopt_overrides()
@@ -135,19 +135,19 @@ class UnitJobs:
             reason = f"No connection to the system bus: {error}"
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
         except BusError as error:
-            return _refusal(job.action, unit, error)
+            return _bus_error_result(job.action, unit, error)
         except OSError as error:
             reason = f"The override of {unit} cannot be written: {error.strerror}: {error.filename}"
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
 
     async def _monitor(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
-        state = await self._settled(path, look)
+        state = await self._wait_for_stable_state(path, look)
         if state in _RUNNING:
             return OperationResult(OcfCode.OK, ExecStatus.DONE)
         if survivors := await self._describe_survivors(path, unit):
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, f"{state}, but {survivors}")
-        said = await self._why(path, unit, state, "") if state == "failed" else state
+        said = await self._explain_failure(path, unit, state, "") if state == "failed" else state
         return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, said)
 
     async def _start(self, unit: str, agent: str, look: float) -> OperationResult:
@@ -163,7 +163,7 @@ class UnitJobs:
             await self._property(path, "ActiveState")  # the reply shows that systemd has begun the job
             await self._manager("Reload")
 
-        return await self._carried_out("StartUnit", path, unit, look, take_control)
+        return await self._run_and_verify("StartUnit", path, unit, look, take_control)
 
     async def _stop(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
@@ -174,7 +174,7 @@ class UnitJobs:
         except BusError as error:
             if error.name not in _NO_UNIT:
                 raise
-        while await self._settled(path, look) in _RUNNING:
+        while await self._wait_for_stable_state(path, look) in _RUNNING:
             await asyncio.sleep(look)
         while survivors := await self._describe_survivors(path, unit):
             self._survivors[unit] = survivors
@@ -203,32 +203,34 @@ class UnitJobs:
 
     async def _restart(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
-        return await self._carried_out("RestartUnit", path, unit, look)
+        return await self._run_and_verify("RestartUnit", path, unit, look)
 
     async def _reload(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
         if not await self._property(path, "CanReload"):
             reason = f"{unit} cannot be reloaded"
             return OperationResult(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED, reason)
-        return await self._carried_out("ReloadUnit", path, unit, look)
+        return await self._run_and_verify("ReloadUnit", path, unit, look)
 
-    async def _carried_out(
+    async def _run_and_verify(
         self, member: str, path: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
     ) -> OperationResult:
         """Run a job that must leave the unit active. A reload must also succeed, since the unit stays active anyway."""
         result = await self._job(member, unit, look, meanwhile)
-        state = await self._settled(path, look)
+        state = await self._wait_for_stable_state(path, look)
         if state in _RUNNING and (member != "ReloadUnit" or result in ("done", "")):
             return OperationResult(OcfCode.OK, ExecStatus.DONE)
-        return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, await self._why(path, unit, state, result))
+        return OperationResult(
+            OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, await self._explain_failure(path, unit, state, result)
+        )
 
-    async def _settled(self, path: str, look: float) -> str:
+    async def _wait_for_stable_state(self, path: str, look: float) -> str:
         """Return the unit's ActiveState once it is no longer activating or deactivating."""
         while (state := str(await self._property(path, "ActiveState"))) in _CHANGING:
             await asyncio.sleep(look)
         return state
 
-    async def _why(self, path: str, unit: str, state: str, result: str) -> str:
+    async def _explain_failure(self, path: str, unit: str, state: str, result: str) -> str:
         """Return systemd's reason why a unit is not running after its job."""
         with contextlib.suppress(BusError):
             if await self._property(path, "LoadState") == "masked":
@@ -242,7 +244,7 @@ class UnitJobs:
             outcome = str(await self._property(path, "Result", f"{_SERVICE}.Service"))
             if outcome not in ("", "success"):
                 code = int(await self._property(path, "ExecMainStatus", f"{_SERVICE}.Service"))
-                return f"{state}: {_end(outcome, code)}; see: journalctl -u {unit}"
+                return f"{state}: {_describe_exit(outcome, code)}; see: journalctl -u {unit}"
         return state
 
     async def _find_unmet_conditions(self, path: str) -> list[str]:
@@ -343,7 +345,7 @@ class UnitJobs:
         return True
 
 
-def _end(outcome: str, code: int) -> str:
+def _describe_exit(outcome: str, code: int) -> str:
     """Format a service's Result together with its exit code or signal name."""
     if outcome in ("signal", "core-dump") and code in {*signal.Signals}:
         return f"{outcome} {signal.Signals(code).name}"
@@ -354,7 +356,7 @@ def _missing(unit: str, what: str = "not found") -> OperationResult:
     return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, f"systemd unit {unit} {what}")
 
 
-def _refusal(action: str, unit: str, error: BusError) -> OperationResult:
+def _bus_error_result(action: str, unit: str, error: BusError) -> OperationResult:
     """Convert a D-Bus error from systemd into an operation result."""
     if error.name in _NO_UNIT:
         return _missing(unit, "is masked" if error.name.endswith("Masked") else "not found")

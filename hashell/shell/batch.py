@@ -10,7 +10,7 @@ from hashell.grammar.lines import LogicalLine, iter_lines, logical_lines, words_
 from hashell.model.commandcodes import ExitCode
 from hashell.model.inputlimits import MAX_ERRORS
 from hashell.shell.definitions import apply_definitions
-from hashell.shell.execute import guarded, leave_all, run_line
+from hashell.shell.execute import leave_all, run_line, run_reporting_errors
 from hashell.shell.session import Session
 
 
@@ -59,4 +59,4 @@ def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
 
 def finish(session: Session) -> ExitCode:
     """Leave all levels, which commits pending changes."""
-    return guarded(session, lambda: leave_all(session))
+    return run_reporting_errors(session, lambda: leave_all(session))

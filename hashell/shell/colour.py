@@ -37,20 +37,20 @@ class Scheme:
 def colour_statements(text: str, scheme: str = "") -> str:
     """Return configuration text with ANSI colours added."""
     colours = Scheme.of(scheme)
-    return "\n".join(_line(line, colours) for line in text.split("\n"))
+    return "\n".join(_colour_line(line, colours) for line in text.split("\n"))
 
 
-def _line(line: str, colours: Scheme) -> str:
+def _colour_line(line: str, colours: Scheme) -> str:
     if line.startswith("#"):
         return f"\x1b[2m{line}\x1b[0m"
     if line.startswith("\t"):
-        return _pairs(_KEYWORD.sub(f"\x1b[{colours.keyword}m\\1\x1b[0m", line), colours)
+        return _colour_pairs(_KEYWORD.sub(f"\x1b[{colours.keyword}m\\1\x1b[0m", line), colours)
     match = _STATEMENT.match(line)
     if match is None or line.startswith("xml"):
         return line
     name = f"\x1b[{colours.ident};1m{match[2]}\x1b[0m" if match[2] else ""
-    return f"\x1b[{colours.keyword};1m{match[1]}\x1b[0m{name}" + _pairs(line[match.end() :], colours)
+    return f"\x1b[{colours.keyword};1m{match[1]}\x1b[0m{name}" + _colour_pairs(line[match.end() :], colours)
 
 
-def _pairs(text: str, colours: Scheme) -> str:
+def _colour_pairs(text: str, colours: Scheme) -> str:
     return _PAIR.sub(f"\x1b[{colours.name}m\\1\x1b[0m=\x1b[{colours.value}m\\2\x1b[0m", text)

@@ -80,10 +80,10 @@ class Command:
         try:
             given = parse_arguments(self.all_options(), words, strict=self.strict)
         except OptionError as error:
-            raise HashellError(wrong.but(problem=str(error))) from None
-        most = self.most()
+            raise HashellError(wrong.copy_with(problem=str(error))) from None
+        most = self.max_arguments()
         if len(given) < self.least() or (most is not None and len(given) > most):
-            raise HashellError(wrong.but(given=len(given)))
+            raise HashellError(wrong.copy_with(given=len(given)))
         return given
 
     def full_help(self) -> str:
@@ -101,7 +101,7 @@ class Command:
     def least(self) -> int:
         return sum(not a.optional for a in self.args)
 
-    def most(self) -> int | None:
+    def max_arguments(self) -> int | None:
         """Return the maximum number of arguments, or None if it is unlimited."""
         return None if any(a.repeat for a in self.args) else len(self.args)
 
@@ -117,7 +117,7 @@ def load_handler(place: str) -> Callable[..., Any]:
 
 
 @dataclass(frozen=True, eq=False)
-class Below:
+class LazyLevel:
     """A sublevel that is built on first use. place: `module:function` below `hashell.shell.commandtable`."""
 
     name: str
@@ -136,7 +136,7 @@ class Level:
     name: str
     summary: str
     commands: tuple[Command, ...] = ()
-    below: tuple[Below, ...] = ()
+    below: tuple[LazyLevel, ...] = ()
     help: str = ""
     leave: str = ""
     skill: str = "operator"  # the minimum skill-level needed to enter
@@ -182,7 +182,7 @@ class Level:
             yield from level.walk((*path, level.name))
 
 
-def shown_levels(root: Level) -> Iterator[tuple[tuple[str, ...], Level]]:
+def iter_unique_levels(root: Level) -> Iterator[tuple[tuple[str, ...], Level]]:
     """Yield (path, level) once for each level, with its shortest path."""
     seen: set[str] = set()
     for path, level in sorted(root.walk(), key=lambda item: len(item[0])):

@@ -34,7 +34,7 @@ _COMMON = (
 def complete(source: Source, here: Level, root: Level, text: str) -> list[Candidate]:
     """Return the distinct completions of the last word of `text`, which is typed at the level `here`."""
     words, current = split_partial(text)
-    return _select(_candidates(source, here, root, words, current), current)
+    return _select(_find_candidates(source, here, root, words, current), current)
 
 
 def _select(found: list[Candidate], current: str) -> list[Candidate]:
@@ -45,13 +45,13 @@ def _select(found: list[Candidate], current: str) -> list[Candidate]:
     return list(chosen.values())
 
 
-def _candidates(source: Source, here: Level, root: Level, words: list[str], current: str) -> list[Candidate]:
+def _find_candidates(source: Source, here: Level, root: Level, words: list[str], current: str) -> list[Candidate]:
     level = here
     index = 0
     while index < len(words):
         word = words[index]
         if word in ("help", "?"):
-            return _children(_descend(here, words[index + 1 :]) or root)
+            return _complete_children(_descend(here, words[index + 1 :]) or root)
         if word == "cd":
             return [Candidate(child.name, child.summary) for child in level.levels] + [Candidate("..", "up")]
         below = level.level(word)
@@ -62,9 +62,9 @@ def _candidates(source: Source, here: Level, root: Level, words: list[str], curr
         command = level.command(word)
         if command is None:
             return []
-        return _arguments(source, command, words[index:], current)
+        return _complete_arguments(source, command, words[index:], current)
     common = [Candidate(name, about) for name, about in _COMMON] if level is here else []
-    return _children(level) + common
+    return _complete_children(level) + common
 
 
 def _descend(level: Level, words: list[str]) -> Level | None:
@@ -76,7 +76,7 @@ def _descend(level: Level, words: list[str]) -> Level | None:
     return level
 
 
-def _children(level: Level) -> list[Candidate]:
+def _complete_children(level: Level) -> list[Candidate]:
     return [Candidate(name, level.summary_of(name)) for name in level.children()]
 
 
@@ -87,7 +87,7 @@ def argument_at(command: Command, position: int) -> Argument | None:
     return command.args[-1] if command.args and command.args[-1].repeat else None
 
 
-def _arguments(source: Source, command: Command, words: list[str], current: str) -> list[Candidate]:
+def _complete_arguments(source: Source, command: Command, words: list[str], current: str) -> list[Candidate]:
     if command.statement:
         from hashell.authoring.statements import complete_statement
 
@@ -173,7 +173,7 @@ def print_candidates(arguments: list[str]) -> int:
         elif words[0] in PROGRAMS and session.root.command(words[0]) is None:
             found = _complete_option(source, _read_parser(PROGRAMS[words[0]]), words, current)
         if found is None:
-            found = _candidates(source, session.level, session.root, words, current)
+            found = _find_candidates(source, session.level, session.root, words, current)
         for candidate in _select(found, current):
             print(f"{candidate.text}\t{candidate.about}")
     finally:

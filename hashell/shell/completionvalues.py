@@ -10,9 +10,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.authoring.candidates import Candidate, configured, templates
+from hashell.authoring.candidates import Candidate, candidates_from_config, templates
 from hashell.authoring.examples import EXAMPLES
-from hashell.client.stopped import member_file
+from hashell.client.stopped import read_member_cib
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 
@@ -42,7 +42,7 @@ class SessionValues:
         copy, connection = self._session.working_copy, self._session.connection
         if copy is not None:
             return copy.config
-        written = member_file(connection.place())
+        written = read_member_cib(connection.place())
         return Cib(written if written is not None else connection.read_cib())
 
     @property
@@ -57,7 +57,7 @@ class SessionValues:
             if name in ON_DISK:
                 found = ON_DISK[name](self._session)
                 return found + templates(self.config) if name == "agents" else found
-            return configured(self._cib, name) or []
+            return candidates_from_config(self._cib, name) or []
         except HashellError:
             return []
 
@@ -75,15 +75,18 @@ def _providers(session: Session) -> list[Candidate]:
 
 
 def _changes(session: Session) -> list[Candidate]:
-    from hashell.shell.commands.rollback import line_of, recorded
+    from hashell.shell.commands.rollback import describe_change, read_recorded_changes
 
-    return [Candidate(str(number), line_of(change)) for number, change in enumerate(recorded(session), 1)]
+    return [
+        Candidate(str(number), describe_change(change))
+        for number, change in enumerate(read_recorded_changes(session), 1)
+    ]
 
 
 def _shadows(session: Session) -> list[Candidate]:
-    from hashell.shell.commands.cib import shadows
+    from hashell.shell.commands.cib import shadow_names
 
-    return [Candidate(name, "shadow CIB") for name in shadows(session)] + [Candidate("live", "the live CIB")]
+    return [Candidate(name, "shadow CIB") for name in shadow_names(session)] + [Candidate("live", "the live CIB")]
 
 
 def _scripts(_: Session) -> list[Candidate]:
@@ -106,9 +109,9 @@ def _templates(_: Session) -> list[Candidate]:
 
 
 def _sessions(_: Session) -> list[Candidate]:
-    from hashell.shell.commands.sessions import names
+    from hashell.shell.commands.sessions import session_names
 
-    return [Candidate(name, "session") for name in names()]
+    return [Candidate(name, "session") for name in session_names()]
 
 
 def _options(_: Session) -> list[Candidate]:

@@ -9,14 +9,14 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from hashell.shell.commandtypes import Level, shown_levels
+from hashell.shell.commandtypes import Level, iter_unique_levels
 
 # Matches the start of a command in a hint, and its first two words.
 _QUOTED = re.compile(r"(^|`|[:;,] |\bor )([a-z]+)(?: ([a-z][\w-]*))?(?![\w=-])")
-_MOST = 4
+_MAX_SUGGESTIONS = 4
 
 
-def from_here(hint: str, root: Level, path: Sequence[str], outside: bool) -> str:
+def adapt_hint_to_level(hint: str, root: Level, path: Sequence[str], outside: bool) -> str:
     """Rewrite the commands in a hint to work at the level `path`, or in the login shell if `outside` is set."""
     above, here = "", root
     for step in path:
@@ -41,12 +41,12 @@ def from_here(hint: str, root: Level, path: Sequence[str], outside: bool) -> str
     return f"{text}; type `up` first to reach `{above}`" if above else text
 
 
-def without_prompt(hint: str) -> str:
+def adapt_hint_to_batch(hint: str) -> str:
     """Rewrite a hint for non-interactive use, where forcing a commit means repeating the command with -F."""
     return hint.replace("`configure commit force`", "the option -F")
 
 
-def elsewhere(root: Level, path: str, word: str) -> tuple[str, ...]:
+def find_at_other_levels(root: Level, path: str, word: str) -> tuple[str, ...]:
     """Return the full paths of commands named `word` at other levels, or just `word` if it names a main level.
 
     Top-level commands come first, then those of `configure`.
@@ -54,8 +54,10 @@ def elsewhere(root: Level, path: str, word: str) -> tuple[str, ...]:
     if path and root.level(word) is not None:
         return (word,)
     found = []
-    for steps, level in shown_levels(root):
+    for steps, level in iter_unique_levels(root):
         command = level.command(word)
         if command is not None and not command.hidden and " ".join(steps) != path:
             found.append(" ".join([*steps, word]))
-    return tuple(sorted(found, key=lambda name: (" " in name, not name.startswith("configure "), name))[:_MOST])
+    return tuple(
+        sorted(found, key=lambda name: (" " in name, not name.startswith("configure "), name))[:_MAX_SUGGESTIONS]
+    )

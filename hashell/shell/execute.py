@@ -19,13 +19,13 @@ from hashell.grammar.lines import LogicalLine, Word, split_words
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 from hashell.shell.commandoptions import FORM, find_form
-from hashell.shell.commandtypes import Command, Level, load_handler, shown_levels
+from hashell.shell.commandtypes import Command, Level, iter_unique_levels, load_handler
 from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
-from hashell.shell.directions import elsewhere
+from hashell.shell.directions import find_at_other_levels
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
-from hashell.shell.output import table
+from hashell.shell.output import format_table
 from hashell.shell.session import Session
 
 HELP = ("help", "?", "-h", "--help", "ls")
@@ -35,7 +35,7 @@ _PROGRAMS = ("crm", "hashell")
 #: Levels whose commands act on the cluster unless they are declared read-only.
 _CHANGING_LEVELS = frozenset({"configure", "resource", "node"})
 # Help for the commands available at every level, keyed by name and aliases.
-_EVERYWHERE = {
+_GLOBAL_COMMAND_HELP = {
     _QUIT: "leave the shell; at the prompt, asks about uncommitted changes",
     _UP: "go up one level and commit pending changes; at the prompt, asks first",
     ("cd",): "go to a level: `cd resource`, `cd ..`",
@@ -52,7 +52,7 @@ def run_line(session: Session, line: LogicalLine) -> ExitCode:
     if session.options.echo:
         session.out(f".INP: {_redact(line)}")
     began = time.monotonic()
-    code = guarded(session, lambda: run_words(session, split_words(line)))
+    code = run_reporting_errors(session, lambda: run_words(session, split_words(line)))
     if session.options.debug:
         session.tell(
             Note(
@@ -64,12 +64,12 @@ def run_line(session: Session, line: LogicalLine) -> ExitCode:
 
 
 def _redact(line: LogicalLine) -> str:
-    from hashell.model.secrets import cover_secret_argument  # most commands never print their line
+    from hashell.model.secrets import redact_secret_argument  # most commands never print their line
 
-    return cover_secret_argument(line.text)
+    return redact_secret_argument(line.text)
 
 
-def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
+def run_reporting_errors(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
     """Call `work`, print any error, and close the connection.
 
     An unexpected exception leaves a crash file; only KeyboardInterrupt propagates.
@@ -82,10 +82,10 @@ def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
 
 def run_words(session: Session, words: list[Word]) -> ExitCode:
     """Run the words of one line. A level name alone enters that level; a command returns to the previous level."""
-    words = without_program(words)
+    words = strip_program_name(words)
     start = list(session.stack)
     session.standing = [level.name for level in start[1:]]
-    session.connection.purpose = _in_short([level.name for level in start[1:]] + [word.text for word in words])
+    session.connection.purpose = _summarize_command([level.name for level in start[1:]] + [word.text for word in words])
     index = 0
     while index < len(words):
         text = words[index].text
@@ -122,9 +122,11 @@ def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
     word, path, known = words[0], session.path(), tuple(session.level.children())
     unknown = UnknownCommand(level=path.replace(" ", "."), word=word, known=known)
     if equivalent := find_equivalent([*path.split(), *words]) or find_equivalent(words):
-        return unknown.but(equivalent=equivalent)
-    near = nearest(word, known)
-    return unknown.but(near="" if word == f"un{near}" else near, elsewhere=elsewhere(session.root, path, word))
+        return unknown.copy_with(equivalent=equivalent)
+    near = closest_match(word, known)
+    return unknown.copy_with(
+        near="" if word == f"un{near}" else near, elsewhere=find_at_other_levels(session.root, path, word)
+    )
 
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
@@ -158,7 +160,7 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
             match error.diagnostics:
                 case [WrongArguments() as wrong]:
                     equivalent = find_equivalent([*session.path().split(), *(word.text for word in words)])
-                    raise HashellError(wrong.but(equivalent=equivalent), exit_code=error.exit_code) from None
+                    raise HashellError(wrong.copy_with(equivalent=equivalent), exit_code=error.exit_code) from None
             raise
         finally:
             return_to(session, start)
@@ -175,7 +177,7 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
     modifies = command.changes or command.changes_hosts or command.edits
     if modifies or (not command.tells and _CHANGING_LEVELS.intersection(levels)):
         return report_change(session, name, work)
-    code, lines = session.output.collected(work)
+    code, lines = session.output.capture(work)
     session.output.document(name, int(code), lines)
     return code
 
@@ -194,12 +196,12 @@ def _asks_for_help(command: Command, words: list[Word]) -> bool:
     return words[-1].text in ("--help", "-h") and not command.handler.startswith("programs:")
 
 
-def without_program(words: list[Word]) -> list[Word]:
+def strip_program_name(words: list[Word]) -> list[Word]:
     """Remove a leading `crm` or `hashell`, so that a pasted line such as `crm status` works."""
     return words[1:] if words and words[0].text in _PROGRAMS else words
 
 
-def _in_short(words: list[str]) -> str:
+def _summarize_command(words: list[str]) -> str:
     """Return the first words of a command for the change log: its name and object, but no values."""
     most = 4 if words[:1] in (["resource"], ["node"]) else 3
     return " ".join(itertools.takewhile(lambda word: re.fullmatch(r"[\w.:-]+", word), words[:most]))
@@ -247,7 +249,7 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
         return work()
     if space.pending and not space.only_planned and not space.was_refused:
         return report_change(session, "configure commit", work)
-    return session.output.collected(work)[0]  # keeps notes off standard output
+    return session.output.capture(work)[0]  # keeps notes off standard output
 
 
 def find_child(session: Session, text: str) -> Command | Level | None:
@@ -262,24 +264,24 @@ def find_child(session: Session, text: str) -> Command | Level | None:
         found = level.command(text) or level.level(text)
     if found is not None or len(text) < 2 or text.startswith("-"):
         return found
-    matches = _known_there(level, [name for name in level.children() if name.startswith(text)])
+    matches = _prefer_crmsh_names(level, [name for name in level.children() if name.startswith(text)])
     if len(matches) > 1:
         raise HashellError(AmbiguousCommand(word=text, matches=tuple(matches)))
-    matches = matches or _known_there(level, [name for name in level.children() if _shortens(text, name)])
+    matches = matches or _prefer_crmsh_names(level, [name for name in level.children() if _is_abbreviation(text, name)])
     if len(matches) == 1 and (matches[0].startswith(text) or 2 * len(text) <= len(matches[0])):
         session.note(f'"{text}" is accepted as "{matches[0]}"')
         return level.command(matches[0]) or level.level(matches[0])
     return None
 
 
-def _known_there(level: Level, names: list[str]) -> list[str]:
+def _prefer_crmsh_names(level: Level, names: list[str]) -> list[str]:
     """Narrow several matches to those that crmsh also has, so that familiar abbreviations keep their meaning."""
     commands = {name: level.command(name) for name in names}
     old = [name for name, command in commands.items() if command is None or not command.crmsh.startswith("new")]
     return old if len(names) > 1 and old else names
 
 
-def _shortens(text: str, name: str) -> bool:
+def _is_abbreviation(text: str, name: str) -> bool:
     """Return whether `text` is a subsequence of `name` with the same first letter, such as `cfg` or `rsc`."""
     rest = iter(name)
     return text[0] == name[0] and all(letter in rest for letter in text)
@@ -294,7 +296,7 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
         if command.explains and len(given) > 1:
             load_handler(command.explains)(session, given[:-1])
             return ExitCode.OK
-        session.output.prose(help_text(command))
+        session.output.print_wrapped(help_text(command))
         return ExitCode.OK
     if not command.statement and not _takes_raw_arguments(command):
         session.tell(*check_characters(words, strict=False))
@@ -410,7 +412,7 @@ def level_help(level: Level) -> str:
     lines = [f"{level.name}: {level.summary}", ""]
     if level.help:
         lines += [level.help, ""]
-    lines += table((name, level.summary_of(name)) for name in level.children())
+    lines += format_table((name, level.summary_of(name)) for name in level.children())
     if level.name != "hashell":
         return "\n".join([*lines, "", "At every level: help ls cd up quit"])
     return "\n".join([*lines, "", "At every level: help ls cd quit", "Topics such as Fencing and Remote: help topics"])
@@ -423,39 +425,41 @@ def show_help(session: Session, topic: list[str]) -> None:
         for word in topic:
             found = (found.command(word) or found.level(word)) if isinstance(found, Level) else None
         if isinstance(found, Command):
-            session.output.prose(help_text(found))
+            session.output.print_wrapped(help_text(found))
             return
         if isinstance(found, Level):
-            session.output.prose(level_help(found))
+            session.output.print_wrapped(level_help(found))
             return
-    text = _topic_text(session, " ".join(topic)) or _anywhere(session.root, topic)
+    text = _topic_text(session, " ".join(topic)) or _find_help_at_any_level(session.root, topic)
     if not text:
         raise HashellError(UnknownCommand(level="help", word=" ".join(topic), known=tuple(session.level.children())))
-    session.output.prose(text)
+    session.output.print_wrapped(text)
 
 
 def _topic_text(session: Session, words: str) -> str:
-    from hashell.shell.topics import topic, topic_list
+    from hashell.shell.topics import find_topic, topic_list
 
     if words.lower() in ("topics", "topic"):
         return topic_list()
     if words.lower() in ("overview", "reference"):
-        return "\n\n".join(level_help(level) for _, level in shown_levels(session.root))
+        return "\n\n".join(level_help(level) for _, level in iter_unique_levels(session.root))
     if words.lower() == "commandline":
         from hashell.shell.commandline import USAGE
 
         return USAGE.rstrip("\n")
-    if about := next((f"{', '.join(names)}: {text}" for names, text in _EVERYWHERE.items() if words in names), ""):
+    if about := next(
+        (f"{', '.join(names)}: {text}" for names, text in _GLOBAL_COMMAND_HELP.items() if words in names), ""
+    ):
         return about
-    found = topic(words)
+    found = find_topic(words)
     return found.page() if found else ""
 
 
-def _anywhere(root: Level, words: list[str]) -> str:
+def _find_help_at_any_level(root: Level, words: list[str]) -> str:
     """Return the help of every command with the given name, at any level."""
     found = [
         (path, command)
-        for path, level in shown_levels(root)
+        for path, level in iter_unique_levels(root)
         if len(words) == 1
         for command in (level.command(words[0]),)
         if command is not None and not command.hidden

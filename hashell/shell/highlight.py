@@ -5,31 +5,31 @@ It does no I/O and uses only cached cluster data.
 
 from __future__ import annotations
 
-from hashell.authoring.marks import Known, Marks, Span, marked_lines
+from hashell.authoring.marks import ClusterLookup, LineHighlighter, Span, highlight_lines
 from hashell.grammar.lines import Word
-from hashell.model.misspelt import nearest
+from hashell.model.misspelt import closest_match
 from hashell.shell.commandtypes import Command, Level
-from hashell.shell.execute import without_program
+from hashell.shell.execute import strip_program_name
 from hashell.shell.pcsverbs import find_equivalent
 
 _COMMON = ("up", "end", "back", "quit", "bye", "exit", "cd", "ls", "help", "?")  # fmt: skip
 _LEVEL_ONLY = ("cd", "help", "?")
 
 
-def spans(text: str, level: Level, known: Known) -> list[Span]:
+def highlight_spans(text: str, level: Level, known: ClusterLookup) -> list[Span]:
     """Return the highlighted spans of text typed at a level, in order. Only error spans overlap others."""
 
-    def look(marks: Marks, words: list[Word], finished: bool) -> None:
+    def look(marks: LineHighlighter, words: list[Word], finished: bool) -> None:
         nonlocal level
-        level = _Line(marks, known, finished).read(words, level) or level
+        level = _LineHighlighter(marks, known, finished).read(words, level) or level
 
-    return marked_lines(text, known, look)
+    return highlight_lines(text, known, look)
 
 
-class _Line:
+class _LineHighlighter:
     """The highlighter for one logical line."""
 
-    def __init__(self, marks: Marks, known: Known, finished: bool) -> None:
+    def __init__(self, marks: LineHighlighter, known: ClusterLookup, finished: bool) -> None:
         self._marks, self._known, self._finished = marks, known, finished
         self._last: Word | None = None
 
@@ -40,7 +40,7 @@ class _Line:
     def read(self, words: list[Word], level: Level) -> Level | None:
         """Mark every word, and return the level that the line enters, if any."""
         self._last = words[-1] if words else None
-        words = without_program(words)
+        words = strip_program_name(words)
         for index, word in enumerate(words):
             if word.text in _COMMON:
                 self._marks.add(word, "command")
@@ -70,7 +70,7 @@ class _Line:
         if matches and len(word.text) > 1:
             self._marks.add(word, "wrong", f"'{word.text}' could be {' or '.join(matches[:4])}")
             return None
-        near = nearest(word.text, level.children())
+        near = closest_match(word.text, level.children())
         hint = f"; did you mean '{near}'?" if near and word.text != f"un{near}" else ""
         if equivalent := find_equivalent([level.name, word.text]):
             hint = f"; use: {equivalent}"

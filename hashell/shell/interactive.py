@@ -22,9 +22,9 @@ from prompt_toolkit.shortcuts import CompleteStyle
 from prompt_toolkit.styles import Style
 
 from hashell.authoring.candidates import Source
-from hashell.authoring.knowledge import Knowledge
-from hashell.authoring.marks import Span, first_fault, paint
-from hashell.authoring.typed import joined, split_partial, unfinished
+from hashell.authoring.knowledge import CompletionCache
+from hashell.authoring.marks import Span, first_error_span, paint
+from hashell.authoring.typed import join_continuations, needs_continuation, split_partial
 from hashell.client.diagnostics import Warned
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
@@ -33,12 +33,12 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete
-from hashell.shell.execute import guarded, leave_all, run_line
-from hashell.shell.highlight import spans
+from hashell.shell.execute import leave_all, run_line, run_reporting_errors
+from hashell.shell.highlight import highlight_spans
 from hashell.shell.preferences import preferences_file
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Session
-from hashell.shell.toolbar import toolbar
+from hashell.shell.toolbar import render_toolbar
 from hashell.stack.localfiles import read_text
 
 _HISTORY_SHOWN = 200
@@ -69,10 +69,10 @@ def prompt_style(scheme: str) -> Style:
     )
 
 
-class Painter(Lexer):
+class PromptLexer(Lexer):
     """A lexer that colours the input and marks errors, using the command table, the parser and cached cluster data."""
 
-    def __init__(self, session: Session, knowledge: Knowledge) -> None:
+    def __init__(self, session: Session, knowledge: CompletionCache) -> None:
         self._session, self._knowledge = session, knowledge
         self._of: tuple[str, str, int] = ("", "", -1)
         self._spans: list[Span] = []
@@ -82,7 +82,7 @@ class Painter(Lexer):
         key = (text, self._session.level.name, self._knowledge.version)
         if key != self._of:
             try:
-                self._spans = spans(text, self._session.level, self._knowledge)
+                self._spans = highlight_spans(text, self._session.level, self._knowledge)
             except Exception:  # noqa: BLE001  # a defect in colouring must not take the user's line away
                 self._spans = []
             self._of = key
@@ -112,9 +112,9 @@ class TableCompleter(Completer):
     def get_completions(self, document: Document, complete_event: CompleteEvent) -> Iterator[Completion]:
         try:
             if self.history is not None:
-                yield from self._earlier(document, self.history)
+                yield from self._complete_from_history(document, self.history)
                 return
-            text = joined(document.text_before_cursor)
+            text = join_continuations(document.text_before_cursor)
             found = complete(self._source, self._session.level, self._session.root, text)
         except Exception:  # noqa: BLE001  # a defect in completing a word must not take the user's line away
             return
@@ -125,22 +125,22 @@ class TableCompleter(Completer):
                 candidate.text + ending, -len(current), display=candidate.text, display_meta=candidate.about
             )
 
-    def _earlier(self, document: Document, history: History) -> Iterator[Completion]:
-        for line in fuzzy(document.text, history.get_strings())[:_HISTORY_SHOWN]:
+    def _complete_from_history(self, document: Document, history: History) -> Iterator[Completion]:
+        for line in fuzzy_search(document.text, history.get_strings())[:_HISTORY_SHOWN]:
             yield Completion(line, -document.cursor_position, display=" ⏎ ".join(line.split("\n")))
 
 
-def fuzzy(pattern: str, lines: list[str]) -> list[str]:
+def fuzzy_search(pattern: str, lines: list[str]) -> list[str]:
     """Return the distinct lines that contain the pattern's letters in order, tightest match first, then newest."""
     wanted = [c for c in pattern.lower() if not c.isspace()]
     found: dict[str, tuple[int, int]] = {}
     for age, line in enumerate(reversed(lines)):
-        if line not in found and (spread := _spread(wanted, line.lower())) is not None:
+        if line not in found and (spread := _match_width(wanted, line.lower())) is not None:
             found[line] = (spread, age)
     return sorted(found, key=lambda line: found[line])
 
 
-def _spread(wanted: list[str], line: str) -> int | None:
+def _match_width(wanted: list[str], line: str) -> int | None:
     """Return the width of the tightest match of the letters `wanted` in a line, or None."""
     if not wanted:
         return 0
@@ -161,7 +161,7 @@ def history_file() -> Path:
     return cache_dir(os.environ) / "history"
 
 
-def _history() -> History:
+def _open_history() -> History:
     path = history_file()
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -193,7 +193,7 @@ def _keep_private(path: str | bytes | os.PathLike[str] | os.PathLike[bytes]) -> 
         os.close(handle)
 
 
-def _keys(completer: TableCompleter, history: History) -> KeyBindings:
+def _build_key_bindings(completer: TableCompleter, history: History) -> KeyBindings:
     keys = KeyBindings()
     searching = Condition(lambda: completer.history is not None)
 
@@ -209,9 +209,9 @@ def _keys(completer: TableCompleter, history: History) -> KeyBindings:
             buffer.complete_state = None
         elif searched is not None:  # the menu may lag behind the typed text, so search again
             buffer.cancel_completion()
-            for line in fuzzy(buffer.text, searched.get_strings())[:1]:
+            for line in fuzzy_search(buffer.text, searched.get_strings())[:1]:
                 buffer.document = Document(line)
-        elif unfinished(buffer.text):
+        elif needs_continuation(buffer.text):
             buffer.insert_text("\n")
         else:
             buffer.validate_and_handle()
@@ -233,7 +233,7 @@ def _keys(completer: TableCompleter, history: History) -> KeyBindings:
     return keys
 
 
-def _continued(width: int, number: int, wrapped: int) -> str:
+def _continuation_prompt(width: int, number: int, wrapped: int) -> str:
     """Return the continuation prompt, or "" for a row that is only wrapped."""
     return "" if wrapped else "   > "
 
@@ -244,9 +244,9 @@ class Prompt:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._pending = 0  # number of changed objects in the working copy
-        self.knowledge = Knowledge(lambda: PromptReader(session), self._working, self._redraw)
-        self.painter = Painter(session, self.knowledge)
-        history = _history()
+        self.knowledge = CompletionCache(lambda: PromptReader(session), self._working, self._redraw)
+        self.painter = PromptLexer(session, self.knowledge)
+        history = _open_history()
         self.completer = TableCompleter(session, self.knowledge)
         self._prompt: PromptSession[str] = PromptSession(
             history=history,
@@ -254,9 +254,9 @@ class Prompt:
             complete_while_typing=True,
             lexer=self.painter,
             complete_style=CompleteStyle.COLUMN,
-            key_bindings=_keys(self.completer, history),
+            key_bindings=_build_key_bindings(self.completer, history),
             multiline=True,
-            prompt_continuation=_continued,
+            prompt_continuation=_continuation_prompt,
             bottom_toolbar=self._toolbar,
             reserve_space_for_menu=8,
             style=prompt_style(session.preferences.get("color.scheme")),
@@ -273,10 +273,10 @@ class Prompt:
         if app.loop is None or not app.is_running:
             return
         if asked:
-            app.loop.call_soon_threadsafe(self._complete_anew)
+            app.loop.call_soon_threadsafe(self._restart_completion)
         app.invalidate()
 
-    def _complete_anew(self) -> None:
+    def _restart_completion(self) -> None:
         buffer = self._prompt.app.current_buffer
         state = buffer.complete_state
         waits = state.current_completion is None if state is not None else buffer.text[-1:] in ("=", " ", "/")
@@ -285,8 +285,8 @@ class Prompt:
 
     def _toolbar(self) -> StyleAndTextTuples:
         app = self._prompt.app
-        fault = first_fault(self.painter.look(app.current_buffer.text))
-        return toolbar(
+        fault = first_error_span(self.painter.look(app.current_buffer.text))
+        return render_toolbar(
             self.knowledge.snapshot,
             self._pending,
             fault.message if fault else "",
@@ -328,7 +328,7 @@ def run_interactive(session: Session) -> ExitCode:
             except KeyboardInterrupt:
                 continue
             except EOFError:
-                if guarded(session, lambda: leave_all(session)) is ExitCode.OK and len(session.stack) == 1:
+                if run_reporting_errors(session, lambda: leave_all(session)) is ExitCode.OK and len(session.stack) == 1:
                     break
                 continue
             _run(session, lines)

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.authoring.interruption import taken_away
+from hashell.authoring.interruption import deleted_resources
 from hashell.client.diagnostics import failed
 from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
@@ -21,7 +21,7 @@ class WouldInterrupt(HashellError):
     """The new configuration omits a running resource."""
 
 
-def running(session: Session, names: Collection[str]) -> str:
+def find_running(session: Session, names: Collection[str]) -> str:
     """Return the first of the named resources that is active according to the operation history, or ""."""
     if not names or session.workspace.present().find("status/node_state") is None:
         return ""
@@ -45,7 +45,7 @@ def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
             )
 
 
-def refuse_interruption(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
+def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
     """Raise HashellError if the working copy omits a running resource that `before` has.
 
     -F does not override this: it answers prompts, and the user was never asked whether the omission is intended.
@@ -54,9 +54,9 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
     fencing: also protect fence devices, although deleting them leaves nothing running.
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
-    gone = taken_away(before, session.workspace.config.root)
+    gone = deleted_resources(before, session.workspace.config.root)
     _refuse_unclean(session, gone)
-    name = running(session, [name for name in gone if name not in devices])
+    name = find_running(session, [name for name in gone if name not in devices])
     if name:
         forced = forced or f"configure delete --force {name}"
         fault = failed(
@@ -67,7 +67,7 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
         raise WouldInterrupt(*fault.diagnostics)
 
 
-def refuse_nothing(statements: Collection[Statement]) -> None:
+def refuse_empty_input(statements: Collection[Statement]) -> None:
     """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
     if not statements:
         raise failed(

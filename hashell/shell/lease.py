@@ -13,19 +13,19 @@ if TYPE_CHECKING:
     from hashell.status.ring.lease import LeaseView
 
 
-def ring_lease(session: Session) -> LeaseView | None:
+def read_lease_state(session: Session) -> LeaseView | None:
     """Return the cluster's fencing lease state, or None for a CIB file, an embedded cluster or Corosync."""
     from hashell.status.ring.lease import expected_lease
 
-    return session.run(expected_lease(_place(session)))
+    return session.run(expected_lease(_find_live_source(session)))
 
 
-def silent_now(session: Session, cib: _Element) -> frozenset[int]:
+def read_expired_node_ids(session: Session, cib: _Element) -> frozenset[int]:
     """Return the ids of the lost nodes in a CIB whose leases are known to have expired."""
     from hashell.status.ring import lease
 
-    return session.run(lease.silent_now(_place(session), cib))
+    return session.run(lease.read_expired_leases(_find_live_source(session), cib))
 
 
-def _place(session: Session) -> Source | None:
+def _find_live_source(session: Session) -> Source | None:
     return None if session.is_file else find_source(session.base_environ(), session.options.node)

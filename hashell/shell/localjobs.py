@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.hosts import this_machine
+from hashell.client.hosts import local_hostname
 from hashell.model.query import CibQuery
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.status.times import host_now
@@ -12,7 +12,7 @@ from hashell.status.times import host_now
 
 def build_local_job(primitive: etree._Element, action: str, timeout: float) -> AgentJob:
     """Return the job for an action, with the primitive's rules evaluated for this host and the current time."""
-    query, name = CibQuery(primitive, host_now()), this_machine()
+    query, name = CibQuery(primitive, host_now()), local_hostname()
     attributes = {"#uname": name}
     for node in query.root.iterfind("configuration/nodes/node"):
         if node.get("uname") == name:

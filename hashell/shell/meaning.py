@@ -11,40 +11,40 @@ from dataclasses import asdict
 
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.meaning import Meaning
+from hashell.model.meaning import CommandTraits
 from hashell.shell.commandoptions import CONFIRM, find_form
 from hashell.shell.commandtypes import Command, Level
 from hashell.shell.execute import HELP, find_child, is_navigation
 from hashell.shell.session import Session
 
 # With this option, a command that needs confirmation affects the whole cluster.
-_EVERYWHERE = "--all"
+_ALL_NODES_OPTION = "--all"
 
 
-def meaning_of(words: list[str]) -> Meaning:
+def classify_command(words: list[str]) -> CommandTraits:
     """Classify the arguments of a `hashell` call. Raises HashellError for an ambiguous abbreviation."""
     session = Session()
     for index, word in enumerate(words):
         if word in HELP:
-            return Meaning("help", tells=True, is_open=True)
+            return CommandTraits("help", tells=True, is_open=True)
         if word.startswith("-") or is_navigation(word):
             break
         found = find_child(session, word)
         if isinstance(found, Command):
-            return _of(found, [level.name for level in session.stack[1:]], words[index + 1 :])
+            return _classify(found, [level.name for level in session.stack[1:]], words[index + 1 :])
         if not isinstance(found, Level):
             break
         session.stack.append(found)
-    return Meaning()
+    return CommandTraits()
 
 
-def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
+def _classify(command: Command, path: list[str], given: list[str]) -> CommandTraits:
     if command.confirmed:
         given = [word for word in given if word not in CONFIRM.names]
     _, of_form = find_form(given, argv=True)
     tells = command.tells and all(index in of_form for index, word in enumerate(given) if word.startswith("-"))
-    everywhere = any(len(word) > 2 and _EVERYWHERE.startswith(word) for word in given)  # it may be abbreviated
-    return Meaning(
+    everywhere = any(len(word) > 2 and _ALL_NODES_OPTION.startswith(word) for word in given)  # it may be abbreviated
+    return CommandTraits(
         name=" ".join([*path, command.name]),
         arguments=tuple(given),
         summary=command.summary,
@@ -55,10 +55,10 @@ def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
     )
 
 
-def print_meaning(words: list[str]) -> int:
+def print_classification(words: list[str]) -> int:
     """Print the classification of a command as one line of JSON, for other front ends."""
     try:
-        print(json.dumps(asdict(meaning_of(words))))
+        print(json.dumps(asdict(classify_command(words))))
     except HashellError as error:
         print(error, file=sys.stderr)
         return int(ExitCode.USAGE)

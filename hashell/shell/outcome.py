@@ -17,9 +17,9 @@ def report_errors(session: Session, work: Work) -> ExitCode:
         with session.connection.deferring_caveats():
             return work()
     except HashellError as error:
-        from hashell.shell.voters import knowing_voters
+        from hashell.shell.voters import explain_voter_errors
 
-        session.tell(*knowing_voters(session, error.diagnostics))
+        session.tell(*explain_voter_errors(session, error.diagnostics))
         return error.exit_code if error.exit_code is not ExitCode.OK else ExitCode.ERROR
     except BrokenPipeError:
         return ExitCode.ERROR
@@ -52,6 +52,6 @@ def report_change(session: Session, command: str, work: Work) -> ExitCode:
     if session.output.form == "text":
         return work()
     count = session.connection.change_count
-    code, lines = session.output.collected(lambda: report_errors(session, work))
+    code, lines = session.output.capture(lambda: report_errors(session, work))
     session.output.document(command, int(code), lines, changed=session.connection.change_count > count)
     return code

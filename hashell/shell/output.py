@@ -17,18 +17,18 @@ from hashell.shell.diagnostics import OutputLost
 T = TypeVar("T")
 # Matches the first column of a table row, up to its description.
 _COLUMN = re.compile(r" *\S+ {2,}(?=\S)")
-_NARROWEST = 40
+_MIN_WIDTH = 40
 _COLOURS = {Severity.ERROR: "31", Severity.WARNING: "33", Severity.NOTE: "32"}
 
 
-def broken(text: str, stream: TextIO) -> str:
+def wrap_to_terminal(text: str, stream: TextIO) -> str:
     """Wrap text to the width of the stream's terminal, keeping the indentation on continuation lines."""
     if not stream.isatty():
         return text
     import shutil
     import textwrap
 
-    width = max(_NARROWEST, shutil.get_terminal_size().columns)
+    width = max(_MIN_WIDTH, shutil.get_terminal_size().columns)
     lines: list[str] = []
     left = text.split("\n")
     while left:
@@ -53,7 +53,7 @@ def broken(text: str, stream: TextIO) -> str:
     return "\n".join(lines)
 
 
-def table(rows: Iterable[tuple[str, str]], least: int = 18, margin: str = "  ") -> list[str]:
+def format_table(rows: Iterable[tuple[str, str]], least: int = 18, margin: str = "  ") -> list[str]:
     """Format (name, description) rows as two aligned columns."""
     listed = list(rows)
     width = max(least, *(len(name) + 2 for name, _ in listed)) if listed else least
@@ -70,7 +70,7 @@ class Output:
     stderr: TextIO = field(default_factory=lambda: sys.stderr)
     collecting: bool = False  # output is being captured for a JSON or XML document, so notes go to stderr
 
-    def coloured(self, stream: TextIO) -> bool:
+    def uses_colour(self, stream: TextIO) -> bool:
         if "color-always" in self.style:
             return True
         if "plain" in self.style or os.environ.get("NO_COLOR") or os.environ.get("TERM", "dumb") == "dumb":
@@ -84,11 +84,11 @@ class Output:
         """Print a bare value. A script that reads it through a pipe gets its control characters unchanged."""
         self._write(self.stdout, value, exact=not self.stdout.isatty())
 
-    def prose(self, text: str) -> None:
+    def print_wrapped(self, text: str) -> None:
         """Print text, word-wrapped on a terminal."""
-        self._write(self.stdout, broken(text, self.stdout))
+        self._write(self.stdout, wrap_to_terminal(text, self.stdout))
 
-    def collected(self, work: Callable[[], T]) -> tuple[T, list[str]]:
+    def capture(self, work: Callable[[], T]) -> tuple[T, list[str]]:
         """Run `work` with standard output captured, and return its result and the captured lines."""
         kept, self.stdout = self.stdout, io.StringIO()
         was_collecting, self.collecting = self.collecting, True
@@ -125,15 +125,15 @@ class Output:
         text, remedy = str(diagnostic), printable(diagnostic.remedy())
         if remedy:
             text = text.replace(f" ({remedy})", f" ({directed(remedy)})", 1)
-        text = broken(text, stream)
-        if self.coloured(stream):
+        text = wrap_to_terminal(text, stream)
+        if self.uses_colour(stream):
             word = str(diagnostic.severity)
             text = text.replace(f"{word}:", f"\x1b[{_COLOURS[diagnostic.severity]}m{word}\x1b[0m:", 1)
         self._write(stream, text)
 
     def _write(self, stream: TextIO, text: str, *, exact: bool = False) -> None:
         if not exact:
-            text = show_controls(text, keep_colours=self.coloured(stream))
+            text = show_controls(text, keep_colours=self.uses_colour(stream))
         try:
             print(text.encode("utf-8", "replace").decode("utf-8"), file=stream, flush=True)
         except BrokenPipeError:

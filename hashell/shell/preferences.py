@@ -23,10 +23,10 @@ class Preference:
     about: str
     choices: tuple[str, ...] = ()
 
-    def normal(self, value: str) -> str:
+    def normalize(self, value: str) -> str:
         """Validate a value and return its normalized form. Raises HashellError."""
         if self.name == "color.scheme":
-            # crmsh has a sixth colour, for scores, and the colour name `normal`.
+            # crmsh has a sixth colour, for scores, and the colour name `normalize`.
             names = value.replace("normal", "white").split(",")
             if len(names) not in (5, 6) or any(name not in COLOURS for name in names):
                 raise failed(
@@ -105,7 +105,7 @@ def preferences_file() -> Path:
     return Path(base) / "hashell" / "hashell.conf"
 
 
-def known(name: str) -> Preference:
+def find_preference(name: str) -> Preference:
     """Return the preference with this name, whose section prefix is optional. Raises HashellError."""
     name = _OTHER_NAMES.get(name, name)
     found = PREFERENCES.get(name) or PREFERENCES.get(_SHORT.get(name.replace("_", "-"), ""))
@@ -155,8 +155,8 @@ class Preferences:
         return self.get(name) == "yes"
 
     def set(self, name: str, value: str) -> None:
-        preference = known(name)
-        self.values[preference.name] = preference.normal(value)
+        preference = find_preference(name)
+        self.values[preference.name] = preference.normalize(value)
 
     def save(self) -> Path:
         """Write the non-default values to the preferences file and return its path. Raises HashellError."""

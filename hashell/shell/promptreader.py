@@ -10,10 +10,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.shell.completionvalues import SessionValues
 from hashell.shell.session import Options, Session
 from hashell.status.board.notices import notices_of
-from hashell.status.board.problem import some
+from hashell.status.board.problem import abbreviate_names
 from hashell.status.board.problems import problems_of
 
-_PARTLY = "ACLs hide part of the cluster"
+_RESTRICTED_VIEW = "ACLs hide part of the cluster"
 
 
 class PromptReader:
@@ -31,9 +31,9 @@ class PromptReader:
         try:
             cluster = session.cluster()
             cib = session.run(cluster.cib())
-            board = session.troubled_board()
+            board = session.board_with_membership()
             if board.partial:
-                return Snapshot(Configuration(cib), board.cluster_name, live=cluster.live, problem=_PARTLY)
+                return Snapshot(Configuration(cib), board.cluster_name, live=cluster.live, problem=_RESTRICTED_VIEW)
             return Snapshot(
                 Configuration(cib),
                 board.cluster_name,
@@ -44,14 +44,14 @@ class PromptReader:
                 sum(n.healthy for n in board.nodes),
                 len(problems_of(board)),
                 notices=len(notices_of(board)),
-                unseen=some(board.unseen),
+                unseen=abbreviate_names(board.unseen),
             )
         except HashellError as error:
-            return Snapshot(self._written_last(), problem=error.diagnostics[0].text())
+            return Snapshot(self._read_saved_configuration(), problem=error.diagnostics[0].text())
         finally:
             session.end_line()
 
-    def _written_last(self) -> Configuration | None:
+    def _read_saved_configuration(self) -> Configuration | None:
         """Return the last saved configuration of a stopped cluster, or None."""
         try:
             return Configuration(self._session.connection.read_cib())

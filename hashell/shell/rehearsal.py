@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.model.commandcodes import ExitCode
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 # Audit events, with the number of leading arguments that are paths.
@@ -21,24 +21,24 @@ _ON_PATHS = {
     "os.chmod": 1, "os.chown": 1, "os.link": 2, "os.mkdir": 1, "os.remove": 1, "os.rename": 2, "os.rmdir": 1,
     "os.symlink": 2, "os.truncate": 1,
 }  # fmt: skip
-_NEVER = (
+_FORBIDDEN_EVENTS = (
     "os.exec", "os.fork", "os.forkpty", "os.kill", "os.killpg", "os.system", "socket.bind", "socket.connect",
     "socket.sendmsg", "socket.sendto",
 )  # fmt: skip
 _STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  # index of argv among the event's arguments
 
 
-def begin(words: list[str]) -> int:
+def enter_sandbox(words: list[str]) -> int:
     """Confine this process to the directory of CIB_file. Return an error code unless the command is a pure CIB edit."""
-    if not meaning_of(words).edits:
+    if not classify_command(words).edits:
         print("cannot preview this command: it may do more than change the configuration", file=sys.stderr)
         return int(ExitCode.USAGE)
     sys.dont_write_bytecode = True
-    sys.addaudithook(confined_to(Path(os.environ["CIB_file"]).parent))  # noqa: SIM112
+    sys.addaudithook(build_audit_hook(Path(os.environ["CIB_file"]).parent))  # noqa: SIM112
     return 0
 
 
-def confined_to(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
+def build_audit_hook(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
     """Return an audit hook that denies any effect outside a directory."""
     inside = os.path.realpath(folder)
 
@@ -54,14 +54,14 @@ def confined_to(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
         elif event in _ON_PATHS:
             allowed = all(map(is_inside, arguments[: _ON_PATHS[event]]))
         elif event in _STARTS:
-            allowed = _asks_agent(arguments[_STARTS[event]])
+            allowed = _is_metadata_call(arguments[_STARTS[event]])
         else:
-            allowed = event not in _NEVER
+            allowed = event not in _FORBIDDEN_EVENTS
         if not allowed:
             raise PermissionError(f"{event}: not allowed in a dry run")
 
     return check
 
 
-def _asks_agent(words: Sequence[object]) -> bool:
+def _is_metadata_call(words: Sequence[object]) -> bool:
     return not isinstance(words, str) and list(words)[-1:] == ["meta-data"]

@@ -10,14 +10,14 @@ from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.patterns import PatternError
-from hashell.model.secrets import SECRET_NAMES, masked
+from hashell.model.secrets import SECRET_NAMES, redact_named_values
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commandtable.reporthelp import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments
 from hashell.status.times import parse_time
 
 # Compression method by file name suffix.
-PACKINGS = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar.xz": "xz", ".tar": ""}
+COMPRESSION_BY_SUFFIX = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar.xz": "xz", ".tar": ""}
 
 
 @dataclass
@@ -37,7 +37,7 @@ class ReportOptions:
     @property
     def ending(self) -> str:
         """The archive suffix of the destination, or "" if the user gave none."""
-        return next((ending for ending in PACKINGS if self.dest.endswith(ending)), "")
+        return next((ending for ending in COMPRESSION_BY_SUFFIX if self.dest.endswith(ending)), "")
 
     @property
     def name(self) -> str:
@@ -54,32 +54,32 @@ class ReportOptions:
 def read_options(words: Arguments, now: float) -> ReportOptions:
     """Convert the arguments of `report` to its settings. Raises HashellError if they are invalid."""
     if len(words) > 1:
-        raise _wrong(f"unexpected argument '{words[1]}': a report has only one name")
+        raise _usage_error(f"unexpected argument '{words[1]}': a report has only one name")
     found = ReportOptions(now - 12 * 3600, now, dest=words[0] if words else "")
     declared = {option.name: option for option in REPORT_OPTIONS}
     for name, value in words.options:
         letter = declared[name].names[0].removeprefix("-")
         if declared[name].value:
-            _take(found, letter, value, now)
+            _apply_option(found, letter, value, now)
         else:
             found.flags.add(letter)
     try:
-        masked("", found.patterns)
+        redact_named_values("", found.patterns)
     except PatternError as error:
-        raise _wrong(f"-p: {error}") from None
+        raise _usage_error(f"-p: {error}") from None
     if found.start >= found.end:
         raise failed(
             "the report would end before it begins", "-f is the earlier time, -t the later one", reason="invalid-period"
         )
-    _place(found, now)
+    _set_default_name(found, now)
     return found
 
 
-def _wrong(problem: str) -> HashellError:
+def _usage_error(problem: str) -> HashellError:
     return HashellError(WrongArguments(command="report", usage=REPORT_USAGE, problem=problem))
 
 
-def _take(found: ReportOptions, letter: str, value: str, now: float) -> None:
+def _apply_option(found: ReportOptions, letter: str, value: str, now: float) -> None:
     if letter == "f":
         found.start = parse_time(value, now)
     elif letter == "t":
@@ -94,7 +94,7 @@ def _take(found: ReportOptions, letter: str, value: str, now: float) -> None:
         )
 
 
-def _place(found: ReportOptions, now: float) -> None:
+def _set_default_name(found: ReportOptions, now: float) -> None:
     """Add a timestamped default name if the destination is missing or is a directory."""
     name = time.strftime("hashell-report-%Y%m%d-%H%M%S", time.localtime(now))
     if not found.dest:

@@ -19,7 +19,7 @@ from hashell.shell.output import Output
 from hashell.shell.preferences import Preferences
 
 if TYPE_CHECKING:
-    from hashell.authoring.workspace import Choices, Workspace
+    from hashell.authoring.workspace import Workspace, WorkspaceOptions
     from hashell.client.cluster import Cluster
     from hashell.grammar.cib import Cib
     from hashell.shell.goals import Goal
@@ -94,11 +94,11 @@ class Session:
         if self._workspace is not None:
             self._workspace.choose(self._choices())
 
-    def _choices(self) -> Choices:
+    def _choices(self) -> WorkspaceOptions:
         """Return the preferences that affect the configure level."""
-        from hashell.authoring.workspace import Choices
+        from hashell.authoring.workspace import WorkspaceOptions
 
-        return Choices(
+        return WorkspaceOptions(
             sort=self.preferences.on("core.sort_elements"),
             hidden=self.obscure_patterns(),
             checked=self.preferences.get("core.check_frequency") == "always",
@@ -152,14 +152,14 @@ class Session:
             if isinstance(diagnostic, HostChanged):
                 self.connection.count_change()
             else:
-                self.output.tell(diagnostic, self.directed)
+                self.output.tell(diagnostic, self.adapt_hint)
 
-    def directed(self, hint: str) -> str:
+    def adapt_hint(self, hint: str) -> str:
         """Rewrite the commands in a hint so that they work at the user's current level."""
-        from hashell.shell.directions import from_here, without_prompt
+        from hashell.shell.directions import adapt_hint_to_batch, adapt_hint_to_level
 
-        hint = hint if self.interactive else without_prompt(hint)
-        return from_here(hint, self.root, self.standing, outside=self.one_line)
+        hint = hint if self.interactive else adapt_hint_to_batch(hint)
+        return adapt_hint_to_level(hint, self.root, self.standing, outside=self.one_line)
 
     def note(self, message: str) -> None:
         self.tell(Note(message=message))
@@ -241,7 +241,7 @@ class Session:
 
         return self.connection.result_of(read_board(self.cluster()))
 
-    def troubled_board(self) -> Board:
+    def board_with_membership(self) -> Board:
         """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
         from hashell.status.board.build import read_with_ring
 

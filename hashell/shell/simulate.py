@@ -15,7 +15,7 @@ from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.values import boolean
-from hashell.shell.simulatequestions import answer, asked, question_options
+from hashell.shell.simulatequestions import add_analysis_options, print_analysis, wants_analysis
 from hashell.stack.localfiles import read_file
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("-Q", "--quiet", action="store_true", help="show only the output that other options request")
     parser.add_argument("-V", "--verbose", action="count", default=0, help="show configuration problems")
     _operation_options(parser.add_argument_group("operations").add_argument)
-    question_options(parser.add_argument_group("questions").add_argument)
+    add_analysis_options(parser.add_argument_group("questions").add_argument)
     _event_options(parser.add_argument_group("synthetic events").add_argument)
     files = parser.add_argument_group("files to write")
     files.add_argument("-I", "--save-input", metavar="FILE", help="save the input CIB")
@@ -134,15 +134,15 @@ def _read_input(options: argparse.Namespace) -> _Element:
     from lxml import etree
 
     from hashell.model.diagnostics import Severity
-    from hashell.model.schema import NotACib, UnknownSchema, problems
+    from hashell.model.schema import NotACib, UnknownSchema, find_cib_problems
     from hashell.model.schema.strict import strict_problems
-    from hashell.model.xmltext import parse, unpacked
+    from hashell.model.xmltext import decompress_cib, parse
 
     name = options.xml_file
-    if name is not None and name.endswith(".crm") and (path := _drawing(name)):
+    if name is not None and name.endswith(".crm") and (path := _find_crm_file(name)):
         if options.in_place:
             raise _fail(name, "--in-place cannot write a CIB to a .crm file", "write it elsewhere with --save-output")
-        return _drawn(path)
+        return _load_crm_file(path)
     is_piped = options.xml_pipe or name == "-"
     name = "standard input" if is_piped else name
     if name is None:
@@ -152,12 +152,12 @@ def _read_input(options: argparse.Namespace) -> _Element:
     except OSError as error:
         raise _fail(name, error.strerror or str(error), "name a readable CIB file", ExitCode.DATAERR) from None
     try:
-        cib = parse(unpacked(data))
+        cib = parse(decompress_cib(data))
     except etree.XMLSyntaxError as error:
         raise _fail(name, f"not well-formed: {error.msg}", "correct the XML", ExitCode.DATAERR) from None
     except (OSError, ValueError) as error:
         raise _fail(name, f"cannot decompress: {error}", "copy it again", ExitCode.DATAERR) from None
-    errors = [problem for problem in problems(cib) if problem.severity is Severity.ERROR]
+    errors = [problem for problem in find_cib_problems(cib) if problem.severity is Severity.ERROR]
     if errors:
         unreadable = isinstance(errors[0], NotACib | UnknownSchema)
         raise HashellError(*errors, exit_code=ExitCode.ERROR if unreadable else ExitCode.CONFIG)
@@ -167,14 +167,14 @@ def _read_input(options: argparse.Namespace) -> _Element:
     return cib
 
 
-def _drawing(name: str) -> Path | None:
+def _find_crm_file(name: str) -> Path | None:
     from hashell.authoring.examples import readable_path
-    from hashell.client.source import is_drawing
+    from hashell.client.source import is_crm_file
 
-    return path if is_drawing(path := readable_path(name)) else None
+    return path if is_crm_file(path := readable_path(name)) else None
 
 
-def _drawn(path: Path) -> _Element:
+def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.crmfile import CrmFile
     from hashell.client.source import FileSource
@@ -204,7 +204,7 @@ def _live_cib(source: Source | None) -> _Element:
     return asyncio.run(fetch())
 
 
-def _silent(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
+def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
     """Return the nodes whose leases would be expired if `lost` also failed, or None without a live cluster."""
     import asyncio
 
@@ -218,7 +218,7 @@ def _silent(cib: _Element, lost: Sequence[str], source: Source | None) -> Collec
     return () if lease is None else lease.silent_nodes(cib, lost)
 
 
-def _request(options: argparse.Namespace, now: DateTime) -> Request:
+def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
     from hashell.model.dates import parse_date
     from hashell.status.simulation.events import Injections, parse_failure, parse_injection
     from hashell.status.simulation.run import Request
@@ -248,13 +248,13 @@ def _request(options: argparse.Namespace, now: DateTime) -> Request:
         show_utilization=options.show_utilization,
         show_attributes=options.show_attrs,
         show_failures=options.show_failcounts,
-        quiet=options.quiet or asked(options),
+        quiet=options.quiet or wants_analysis(options),
         sanitized=options.xml_file is not None or options.xml_pipe,
         date=date,
         date_text=options.set_datetime or "",
         injections=Injections(
-            quorum=_quorum(options.quorum),
-            watchdog=_boolean("--watchdog", options.watchdog),
+            quorum=_normalize_quorum(options.quorum),
+            watchdog=_check_boolean("--watchdog", options.watchdog),
             up=options.node_up,
             down=options.node_down,
             fail=options.node_fail,
@@ -265,20 +265,20 @@ def _request(options: argparse.Namespace, now: DateTime) -> Request:
             operations=injected,
         ),
         failures=failures,
-        keep=bool(options.save_output or options.in_place or asked(options)),
+        keep=bool(options.save_output or options.in_place or wants_analysis(options)),
     )
 
 
-def _boolean(option: str, text: str | None) -> str | None:
+def _check_boolean(option: str, text: str | None) -> str | None:
     """Return `text` unchanged, or raise HashellError if it is not a boolean."""
     if text is not None and boolean(text) is None:
         raise _fail(option, f"invalid boolean '{text}'", "use true or false")
     return text
 
 
-def _quorum(text: str | None) -> str | None:
+def _normalize_quorum(text: str | None) -> str | None:
     """Return a valid value for `have-quorum`, whose schema accepts fewer spellings than other booleans."""
-    value = boolean(_boolean("--quorum", text))
+    value = boolean(_check_boolean("--quorum", text))
     return text if value is None or text in ("0", "1", "true", "false") else str(value).lower()
 
 
@@ -291,9 +291,9 @@ def _run(options: argparse.Namespace) -> ExitCode:
     from hashell.status.times import host_now
 
     now = host_now()
-    request = _request(options, now)
+    request = _build_request(options, now)
     if options.xml_file is None and not options.xml_pipe:
-        request.silent = _silent(cib, options.node_fail, options.source)
+        request.silent = _predict_expired_nodes(cib, options.node_fail, options.source)
 
     from hashell.model.xmltext import pretty
     from hashell.status.simulation.run import Simulation
@@ -306,9 +306,9 @@ def _run(options: argparse.Namespace) -> ExitCode:
     for line in simulation.dropped:
         print(line, file=sys.stderr, flush=True)
     simulation.status()
-    if asked(options):
-        answer(options, simulation.cib, simulation.now)
-    complete = _decide(options, request, simulation) if request.schedule else True
+    if wants_analysis(options):
+        print_analysis(options, simulation.cib, simulation.now)
+    complete = _run_transition(options, request, simulation) if request.schedule else True
     if options.verbose:
         sys.stdout.flush()
         for problem in simulation.messages:
@@ -319,7 +319,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
     return ExitCode.OK if complete else ExitCode.ERROR
 
 
-def _decide(options: argparse.Namespace, request: Request, simulation: Simulation) -> bool:
+def _run_transition(options: argparse.Namespace, request: Request, simulation: Simulation) -> bool:
     """Schedule a transition and execute it if requested. Return False if it could not complete."""
     result = simulation.decide()
     if options.save_graph and result.graph is not None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _FORMS = ("text", "json", "xml")
 
 
-def question_options(add: Callable[..., object]) -> None:
+def add_analysis_options(add: Callable[..., object]) -> None:
     """Declare the options. add: the `add_argument` of their group."""
     add(
         "--why",
@@ -30,7 +30,7 @@ def question_options(add: Callable[..., object]) -> None:
     add(
         "--survive",
         metavar="N",
-        type=_count,
+        type=_parse_node_count,
         help="simulate every loss of up to N nodes and every single resource failure",
     )
     add(
@@ -42,17 +42,17 @@ def question_options(add: Callable[..., object]) -> None:
     )
 
 
-def _count(text: str) -> int:
+def _parse_node_count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
         raise argparse.ArgumentTypeError(f"invalid number of nodes '{text}'; use 1 or more")
     return int(text)
 
 
-def asked(options: argparse.Namespace) -> bool:
+def wants_analysis(options: argparse.Namespace) -> bool:
     return bool(options.why) or options.survive is not None
 
 
-def answer(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
+def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
     """Print the results of --why and --survive for a CIB with its events injected. Raises HashellError on unknown
     names.
     """
@@ -61,20 +61,20 @@ def answer(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
 
         print("\n".join(explain(cib, question, form=options.output_as, now=now)))
     if options.survive is not None:
-        _survive(options, cib, now)
+        _print_survival(options, cib, now)
 
 
-def _survive(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    from hashell.status.simulation.afterwards import afterwards
+def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
+    from hashell.status.simulation.afterwards import cib_after_transition
     from hashell.status.simulation.survive import Survival, rank
-    from hashell.status.simulation.survivetext import written
+    from hashell.status.simulation.survivetext import render_survival
 
-    survival = Survival(afterwards(cib, now), options.survive, now, _ring(options))
-    ranked = rank(_followed(survival.outcomes(), len(survival.losses)))
-    print(written(survival, ranked, options.output_as))
+    survival = Survival(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
+    ranked = rank(_collect_with_progress(survival.outcomes(), len(survival.losses)))
+    print(render_survival(survival, ranked, options.output_as))
 
 
-def _ring(options: argparse.Namespace) -> RingView | None:
+def _read_membership(options: argparse.Namespace) -> RingView | None:
     """Return the live membership, or None if the input is a file or the options add nodes or override quorum."""
     import asyncio
 
@@ -87,7 +87,7 @@ def _ring(options: argparse.Namespace) -> RingView | None:
     return asyncio.run(read_ring(source.settings)) if isinstance(source, LiveSource) else None
 
 
-def _followed(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:
+def _collect_with_progress(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:
     """Collect the outcomes, showing a progress bar on a terminal."""
     if not sys.stderr.isatty():
         return list(outcomes)

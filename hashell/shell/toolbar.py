@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 _GOOD, _BAD, _NOTE, _PLAIN = (f"class:bottom-toolbar{kind}" for kind in (".good", ".bad", ".note", ""))
 
 
-def toolbar(
+def render_toolbar(
     seen: Snapshot, pending: int, fault: str, columns: int, *, searching: bool = False, top: bool = True
 ) -> StyleAndTextTuples:
     """Return the toolbar, dropping the least important parts to fit `columns`. top: the user is at the top level."""
     if searching:
-        return [(_NOTE, _cut(" history: type to search, Enter selects, Esc cancels", columns))]
+        return [(_NOTE, _truncate(" history: type to search, Enter selects, Esc cancels", columns))]
     if fault:
-        return [(_BAD, _cut(f" ✗ {fault}", columns))]
+        return [(_BAD, _truncate(f" ✗ {fault}", columns))]
     parts = _parts(seen, pending, top)
     while len(parts) > 1 and sum(len(text) + 3 for _, text, _ in parts) > columns:
         parts.remove(max(parts, key=lambda part: part[2]))
@@ -29,7 +29,7 @@ def toolbar(
     return [(style, text) for style, text, *_ in out]
 
 
-def _cut(text: str, columns: int) -> str:
+def _truncate(text: str, columns: int) -> str:
     return text if len(text) <= columns else text[: max(1, columns - 1)] + "…"
 
 

@@ -157,7 +157,7 @@ TOPICS = (
 )  # fmt: skip
 
 
-def topic(words: str) -> Topic | None:
+def find_topic(words: str) -> Topic | None:
     """Return the topic with this name or unique prefix of at least four letters, ignoring case, or None."""
     wanted = words.lower()
     found = [t for t in TOPICS if t.name.lower() == wanted]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.hosts import own_cluster
+from hashell.client.hosts import read_local_conf
 from hashell.client.source import LiveSource, find_source
 from hashell.grammar.diagnostics import NoNode
 from hashell.lightclass import replace
@@ -17,18 +17,18 @@ if TYPE_CHECKING:
 
 def voters_by_id(session: Session) -> dict[str, str]:
     """Return the voters' names by node id, or {} if corosync.conf cannot be read."""
-    return _listed(session, voting=True)
+    return _read_node_names(session, voting=True)
 
 
 def servers_by_id(session: Session) -> dict[str, str]:
     """Return the names of the nodes that can run resources by node id, from corosync.conf rather than the CIB."""
-    return _listed(session, voting=False)
+    return _read_node_names(session, voting=False)
 
 
-def _listed(session: Session, *, voting: bool) -> dict[str, str]:
+def _read_node_names(session: Session, *, voting: bool) -> dict[str, str]:
     try:
         source = find_source(session.base_environ(), session.options.node)
-        text = own_cluster(source.settings) if isinstance(source, LiveSource) else None
+        text = read_local_conf(source.settings) if isinstance(source, LiveSource) else None
     except HashellError:
         return {}
     if text is None:
@@ -37,7 +37,7 @@ def _listed(session: Session, *, voting: bool) -> dict[str, str]:
     return {node.get("nodeid", ""): name for name, node in listed if (name in text.voters()) is voting}
 
 
-def knowing_voters(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
+def explain_voter_errors(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
     """Yield the diagnostics, replacing "no such node" with an explanation where the node is a voter."""
     for one in told:
         if isinstance(one, NoNode) and one.node in voters_by_id(session).values():

@@ -16,7 +16,7 @@ from hashell.shell.goals import Goal, derive_goals, find_unmet_goals
 from hashell.shell.session import Session
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
-from hashell.status.fencingreasons import FencingReasons, lost
+from hashell.status.fencingreasons import FencingReasons, diagnose_fencing
 
 DEFAULT_SECONDS = 300.0
 _POLL_SECONDS = 0.2
@@ -83,7 +83,7 @@ def wait_for_transition(
             continue
         session.note("the cluster has settled")
         if baseline is not None:
-            _refuse_losses(session, baseline.board, board)
+            _refuse_new_fencing(session, baseline.board, board)
             _refuse_new_failures(baseline.board, board)
         if unmet:
             errors = (
@@ -111,7 +111,7 @@ def _refuse_stalled_transition(cib: Cib) -> None:
         )
 
 
-def _refuse_losses(session: Session, before: Board, after: Board) -> None:
+def _refuse_new_fencing(session: Session, before: Board, after: Board) -> None:
     """Raise HashellError if a failure since `before` got a node fenced, even though the resource is now stopped.
 
     Fencing without a preceding failure, such as of a node that never joined, is not the command's fault.
@@ -120,7 +120,7 @@ def _refuse_losses(session: Session, before: Board, after: Board) -> None:
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
     told = session.run(FencingReasons(session.cluster()).told(new)) if new else ()
     blamed = [event for event in told if event.reason]
-    if found := lost("the cluster has settled", blamed):
+    if found := diagnose_fencing("the cluster has settled", blamed):
         raise HashellError(*found)
 
 

@@ -122,7 +122,7 @@ class FetchMetadata(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class TellAlerts(Effect):
+class SendAlert(Effect):
     """Send an event to the alert agents."""
 
     event: AlertEvent

@@ -33,7 +33,7 @@ SENDER = "acl_target"
 REFUSED_SECONDS = 600.0
 _DEATHS = 2
 # Call IDs and sender attributes, which differ between repeats of the same request.
-_PASSING = re.compile(
+_VOLATILE_ATTRIBUTES = re.compile(
     rb"\s[\w-]*(?:call_?id|call-id|client_?id|client-id|clientname|reference|remote_op|sys_from|host_from"
     rb"|delegated_from|ping_id|src|acl_target|(?:cib|attr|crm)_user)=(?:\"[^\"]*\"|'[^']*')"
 )
@@ -51,14 +51,14 @@ def internal_error(error: BaseException, doing: str, blamed: Input | None = None
     asyncio.get_running_loop().call_exception_handler(context)
 
 
-def tell_failure(task: asyncio.Task[Any]) -> None:
+def report_task_failure(task: asyncio.Task[Any]) -> None:
     """Report the exception of a finished essential task, if any, as an internal error."""
     error = None if task.cancelled() else task.exception()
     if error is not None:
         internal_error(error, f"internal error in {task.get_coro()}")
 
 
-def guarded(core: T) -> T:
+def guard_core(core: T) -> T:
     """Wrap a core so that any exception from its methods is an internal error, even if a caller would catch it."""
     return cast(T, _Guard(core))
 
@@ -69,10 +69,10 @@ class _Guard:
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._core, name)
-        return _watched(found, name) if callable(found) else found
+        return _guard_method(found, name) if callable(found) else found
 
 
-def _watched(call: Callable[..., Any], name: str) -> Callable[..., Any]:
+def _guard_method(call: Callable[..., Any], name: str) -> Callable[..., Any]:
     def watched(*args: Any, **options: Any) -> Any:
         try:
             return call(*args, **options)
@@ -87,18 +87,18 @@ def _watched(call: Callable[..., Any], name: str) -> Callable[..., Any]:
 def fingerprint(given: Input) -> str:
     """Return a hash of an input that ignores call IDs and sender names."""
     data = given if isinstance(given, bytes) else compact(given).encode()
-    return hashlib.sha256(_PASSING.sub(b"", data)).hexdigest()[:32]
+    return hashlib.sha256(_VOLATILE_ATTRIBUTES.sub(b"", data)).hexdigest()[:32]
 
 
-def guest(user: str) -> str:
+def user_blocklist_key(user: str) -> str:
     """Return the blocklist key that covers all inputs of `user`."""
     return f"user {user}"
 
 
-def blames(given: Input) -> list[str]:
+def blocklist_keys(given: Input) -> list[str]:
     """Return the blocklist keys for an input that crashed a daemon: its fingerprint and any unprivileged sender."""
     sender = None if isinstance(given, bytes) else given.get(SENDER)
-    return [fingerprint(given), *([guest(sender)] if sender and sender not in SUPERUSERS else [])]
+    return [fingerprint(given), *([user_blocklist_key(sender)] if sender and sender not in SUPERUSERS else [])]
 
 
 def is_refused(settings: NodeSettings, given: Input) -> bool:
@@ -106,12 +106,12 @@ def is_refused(settings: NodeSettings, given: Input) -> bool:
     return bool(settings.refused) and settings.refused.get(fingerprint(given), 0.0) > time.monotonic()
 
 
-def is_guest_refused(settings: NodeSettings, user: str) -> bool:
+def is_user_refused(settings: NodeSettings, user: str) -> bool:
     """Return whether this user is blocked because their inputs recently crashed the daemon repeatedly."""
-    return settings.refused.get(guest(user), 0.0) > time.monotonic()
+    return settings.refused.get(user_blocklist_key(user), 0.0) > time.monotonic()
 
 
-class Suspects:
+class CrashingInputs:
     """The supervisor's record of the inputs that crashed one daemon. Times are monotonic seconds."""
 
     def __init__(self) -> None:

@@ -32,13 +32,13 @@ from hashell.stack.effects import (
     SendPeer,
     SetTimer,
 )
-from hashell.stack.faults import guarded
+from hashell.stack.faults import guard_core
 from hashell.stack.runtime import log_level
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.pacemaker.users import cluster_guests
+from hashell.stack.wire.pacemaker.users import create_user_quotas
 
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.client import CibClient
@@ -159,7 +159,7 @@ class Daemon(Generic[Core]):
 
     def serve(self, *services: str, gate: Gate) -> None:
         """Create an IPC server for each service name; `listen` opens them."""
-        guests = cluster_guests(self.settings)
+        guests = create_user_quotas(self.settings)
         for service in services:
             server = PacemakerServer(
                 self.settings,
@@ -242,7 +242,7 @@ class Daemon(Generic[Core]):
     def core(self) -> Core:
         """The core; an exception in it is the daemon's internal error."""
         if self._made is None:
-            self._made = guarded(self.make_core())
+            self._made = guard_core(self.make_core())
         return self._made
 
     def perform(self, effects: Iterable[Effect]) -> None:

@@ -20,16 +20,16 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import keep_to_path, python_command, with_our_code
+from hashell.stack.interpreter import python_command, sanitize_path, with_hashell_pythonpath
 from hashell.stack.logfile import open_log
 from hashell.stack.supervisor import prepare
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
-from hashell.stack.supervisor.folders import make_folders
+from hashell.stack.supervisor.folders import make_node_directories
 from hashell.stack.supervisor.forked import run_forked
 from hashell.stack.supervisor.nodelock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preload import import_daemons
 from hashell.stack.supervisor.settingsfile import read_settings
-from hashell.stack.wire.ipc.places import remove_stale_folders
+from hashell.stack.wire.ipc.places import remove_stale_dirs
 
 if TYPE_CHECKING:
     from hashell.stack.corosyncconf.nodes import ConfNode
@@ -64,7 +64,7 @@ class NoCorosync(Diagnostic):
     helps = "start it first (systemctl start corosync), or use --ring bundled"
 
 
-class StaySilent(Diagnostic):
+class ReleaseFailed(Diagnostic):
     code: ClassVar[str] = "H534"
     exit_code: ClassVar[ExitCode] = ExitCode.ERROR
 
@@ -72,7 +72,7 @@ class StaySilent(Diagnostic):
     says = "cannot unblock this host's virtual IPs: {reason}"
 
 
-class NotForgotten(StaySilent):
+class ForgetFailed(ReleaseFailed):
     address: str = ""
     says = "cannot remove {address} from the lease filter: {reason}"
 
@@ -139,7 +139,7 @@ def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool
     """Return whether to use a running Corosync. Raises HashellError if it is requested but not running."""
     if arguments.only_ring or arguments.ring == "bundled":
         return False
-    found = prepare.foreign_ring(settings)
+    found = prepare.corosync_pid(settings)
     if not found and arguments.ring == "corosync":
         raise HashellError(NoCorosync())
     if found and not arguments.ring:
@@ -156,7 +156,9 @@ def choose_daemons(*, with_corosync: bool, only_ring: bool = False) -> tuple[Dae
 def become_remote(settings: Path | None) -> NoReturn:
     """Replace this process with `hashell-remoted`, which needs few of the modules imported so far."""
     options = ["--settings", str(settings.absolute())] if settings else []
-    os.execve(sys.executable, [*python_command("hashell.stack.remoted.main"), *options], with_our_code(os.environ))
+    os.execve(
+        sys.executable, [*python_command("hashell.stack.remoted.main"), *options], with_hashell_pythonpath(os.environ)
+    )
 
 
 def release_addresses(settings: NodeSettings) -> None:
@@ -167,23 +169,23 @@ def release_addresses(settings: NodeSettings) -> None:
     try:
         here = release()
     except OSError as error:
-        raise HashellError(StaySilent(reason=error.strerror or str(error))) from None
+        raise HashellError(ReleaseFailed(reason=error.strerror or str(error))) from None
     if here:
         text = "still assigned here and may be in use on another node; remove them first (ip address delete)"
-        raise HashellError(StaySilent(reason=f"{', '.join(here)} {'is' if len(here) == 1 else 'are'} {text}"))
+        raise HashellError(ReleaseFailed(reason=f"{', '.join(here)} {'is' if len(here) == 1 else 'are'} {text}"))
 
 
 def forget_address(settings: NodeSettings, address: str) -> None:
     """Remove an address from the lease filter and print a confirmation. Raises HashellError."""
-    from hashell.stack.lease.forgetting import Kept, forget, present_cib
+    from hashell.stack.lease.forgetting import ForgetRefused, forget, query_live_cib
 
     try:
-        forget(address, present_cib(settings), settings.address_dir)
-    except Kept as refusal:
-        raise HashellError(NotForgotten(address=address, reason=str(refusal))) from None
+        forget(address, query_live_cib(settings), settings.address_dir)
+    except ForgetRefused as refusal:
+        raise HashellError(ForgetFailed(address=address, reason=str(refusal))) from None
     except OSError as error:
         reason = f"{error.strerror or error}" + ("; this needs root" if isinstance(error, PermissionError) else "")
-        raise HashellError(NotForgotten(address=address, reason=reason)) from None
+        raise HashellError(ForgetFailed(address=address, reason=reason)) from None
     print(f"hashelld: {address} was removed from the lease filter")
 
 
@@ -200,7 +202,7 @@ def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool =
     prepare.check_users(settings)
     if not with_corosync:
         prepare.check_configuration(settings)
-    make_folders(settings)
+    make_node_directories(settings)
     prepare.check_not_running(settings)
     prepare.check_sbd(settings)
     prepare.await_sbd(settings)
@@ -211,26 +213,26 @@ def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool =
 
 def has_device(settings: NodeSettings) -> bool:
     """Return whether corosync.conf configures a supported quorum device (model net)."""
-    return _conf_says(settings, lambda conf, _node: conf.text("quorum.device.model") == "net")
+    return _query_conf(settings, lambda conf, _node: conf.text("quorum.device.model") == "net")
 
 
-def only_votes(settings: NodeSettings) -> bool:
+def is_configured_as_voter(settings: NodeSettings) -> bool:
     """Return whether corosync.conf makes this node a voter, which runs only the membership daemon."""
     with contextlib.suppress(OSError):
         if b"only_ring" not in settings.corosync_conf.read_bytes():
             return False  # the common case; parsing the file needs a fork
-    return _conf_says(settings, lambda _conf, node: node.only_ring)
+    return _query_conf(settings, lambda _conf, node: node.only_ring)
 
 
-def _conf_says(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool]) -> bool:
+def _query_conf(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool]) -> bool:
     """Evaluate `question` on corosync.conf and the local node in a child process; False if the file is unusable."""
 
     def check() -> list[Diagnostic]:
         from hashell.stack.membership.daemon import local_node, read_conf
-        from hashell.stack.membership.names import Names
+        from hashell.stack.membership.names import NameResolver
 
         conf = read_conf(settings)
-        if not question(conf, local_node(settings, conf, Names())):
+        if not question(conf, local_node(settings, conf, NameResolver())):
             raise HashellError()
         return []
 
@@ -249,9 +251,9 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
 
         found += check_conf(settings)
     if cib:
-        from hashell.stack.cib.storage import CibStorage, Untouched
+        from hashell.stack.cib.storage import CibStorage, ReadOnlyCibDirectory
 
-        notes = CibStorage(Untouched(settings.cib_dir), str(settings.cib_dir)).load().notes
+        notes = CibStorage(ReadOnlyCibDirectory(settings.cib_dir), str(settings.cib_dir)).load().notes
         found += [note for note in notes if note.severity is not Severity.NOTE]
     return found
 
@@ -259,14 +261,14 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
 def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callable[[int, str], None]) -> int:
     """Run the node in this process. `report(exit code, message)` receives the outcome of the start."""
     from hashell.stack.runtime import setup_logging
-    from hashell.stack.supervisor.processes import NodeProcess, call_process
+    from hashell.stack.supervisor.processes import NodeProcess, set_process_name
 
     os.umask(os.umask(0) | 0o022)  # daemons' files must not be group- or world-writable
     os.chdir("/")  # do not keep the caller's directory busy
-    call_process(SUPERVISOR)
+    set_process_name(SUPERVISOR)
     lock = NodeLock(settings)
     lock.take()
-    remove_stale_folders(settings)
+    remove_stale_dirs(settings)
     log = setup_logging(settings, "hashelld")
     node = NodeProcess(settings, specs, on_ready=lambda: report(0, ""), lock=lock)
     log.info("this is hashell %s with Python %s", VERSION, platform.python_version())
@@ -351,7 +353,7 @@ def _await_start(read: int, logfile: Path) -> int:
 def main(argv: list[str] | None = None) -> int:
     """Run `hashelld` and return its exit code."""
     arguments = parse_arguments(sys.argv[1:] if argv is None else argv)
-    keep_to_path(os.environ)
+    sanitize_path(os.environ)
     if arguments.remote:
         become_remote(arguments.settings)
     try:
@@ -363,7 +365,7 @@ def main(argv: list[str] | None = None) -> int:
             forget_address(settings, str(arguments.forget.ip))
             return ExitCode.OK
         with_corosync = uses_corosync(settings, arguments)
-        only_ring = arguments.only_ring or (not with_corosync and only_votes(settings))
+        only_ring = arguments.only_ring or (not with_corosync and is_configured_as_voter(settings))
         parts = {"with_corosync": with_corosync, "only_ring": only_ring}
         specs = choose_daemons(**parts)
         load_daemons(specs)

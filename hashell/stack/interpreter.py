@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 HOME = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
-def keep_to_path(environment: MutableMapping[str, str]) -> None:
+def sanitize_path(environment: MutableMapping[str, str]) -> None:
     """Remove relative entries from PATH, so that programs are not found in the current directory."""
     if "PATH" in environment:
         folders = environment["PATH"].split(os.pathsep)
@@ -29,7 +29,7 @@ def python_command(module: str) -> list[str]:
     return [sys.executable, "-P", "-m", module]
 
 
-def with_our_code(environment: Mapping[str, str]) -> dict[str, str]:
+def with_hashell_pythonpath(environment: Mapping[str, str]) -> dict[str, str]:
     """Return `environment` with a PYTHONPATH that finds this hashell package from any directory."""
     further = [path for path in environment.get("PYTHONPATH", "").split(os.pathsep) if os.path.isabs(path)]
     return {**environment, "PYTHONPATH": os.pathsep.join(dict.fromkeys((HOME, *further)))}

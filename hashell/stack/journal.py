@@ -8,7 +8,7 @@ import logging
 import socket
 
 from hashell.model.events import Event, encode_line
-from hashell.model.terminaltext import harmless
+from hashell.model.terminaltext import strip_controls
 
 SOCKET = "/run/systemd/journal/socket"
 _MESSAGE_LENGTH = 4096
@@ -21,7 +21,7 @@ def send_record(address: str, daemon: str, record: logging.LogRecord) -> None:
     event: Event | None = getattr(record, "event", None)
     if event is None and record.levelno < logging.WARNING:
         return
-    message = harmless(record.getMessage().partition("\n")[0][:_MESSAGE_LENGTH])
+    message = strip_controls(record.getMessage().partition("\n")[0][:_MESSAGE_LENGTH])
     fields = {
         # The same text as in the log file, so that `history` can use either, and merge the two.
         "MESSAGE": encode_line(f"{record.levelname}: {message}", event),

@@ -27,8 +27,8 @@ _BURST_BYTES = 32 << 20
 _BYTES_A_SECOND = 16 << 10
 _FLUSH_SECONDS = 3.0
 _STACK_BYTES = 256 << 10
-_LOOKS = 5
-_LOOK_SECONDS = 0.02
+_OPEN_ATTEMPTS = 5
+_RETRY_SECONDS = 0.02
 _FLAGS = os.O_WRONLY | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY | os.O_CLOEXEC
 # Escapes that keep user input from injecting terminal controls or forging log lines.
 _HARMLESS = {**{code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160))}, 9: "\t", 10: "\n  "}
@@ -43,13 +43,13 @@ def open_log(path: Path) -> int:
     folder = os.stat(path.parent)
     as_root = os.geteuid() == 0
     wanted = folder.st_uid if as_root else os.geteuid()
-    for look in range(_LOOKS):
+    for look in range(_OPEN_ATTEMPTS):
         with contextlib.suppress(FileNotFoundError):
-            fd = _open_there(path, wanted)
+            fd = _open_existing(path, wanted)
             if fd >= 0:
                 return fd
-            if look < _LOOKS - 1:
-                time.sleep(_LOOK_SECONDS)  # another daemon may have just created it and be about to chown it
+            if look < _OPEN_ATTEMPTS - 1:
+                time.sleep(_RETRY_SECONDS)  # another daemon may have just created it and be about to chown it
                 continue
             os.rename(path, path.with_name(path.name + ".not-ours"))
         with contextlib.suppress(FileExistsError):
@@ -57,7 +57,7 @@ def open_log(path: Path) -> int:
     raise FileExistsError(errno.EEXIST, "the file keeps being created and removed", str(path))
 
 
-def _open_there(path: Path, wanted: int) -> int:
+def _open_existing(path: Path, wanted: int) -> int:
     """Open an existing log file, or return -1 if it is unsafe or unwritable. Raises FileNotFoundError."""
     try:
         fd = os.open(path, _FLAGS)
@@ -136,7 +136,7 @@ class LogFile(logging.Handler):
             if self._waiting + len(line) > _WAITING_BYTES:
                 self._lost += 1
                 return
-            if not self._may_have(len(line)):
+            if not self._take_quota(len(line)):
                 self._left_out += 1
                 return
             self._lines.append(line)
@@ -145,7 +145,7 @@ class LogFile(logging.Handler):
             if self._writer is None:
                 self._start_writer()
 
-    def _may_have(self, size: int) -> bool:
+    def _take_quota(self, size: int) -> bool:
         now = time.monotonic()
         self._used = max(0.0, self._used - (now - self._since) * _BYTES_A_SECOND)
         self._since = now

@@ -21,7 +21,7 @@ from typing import Any
 from hashell.model.commandcodes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import journal
-from hashell.stack.faults import BLAMED, blames
+from hashell.stack.faults import BLAMED, blocklist_keys
 from hashell.stack.logfile import LineFormatter, LogFile
 from hashell.stack.repeats import RepeatFilter
 
@@ -83,7 +83,7 @@ def allow_many_files() -> None:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
-def started_threads(count: int = _THREADS) -> ThreadPoolExecutor:
+def start_worker_pool(count: int = _THREADS) -> ThreadPoolExecutor:
     """Return a thread pool with all threads already started, because starting them later might fail.
 
     Retries until the threads can be started.
@@ -121,7 +121,7 @@ def run_daemon(
             return
         log.critical("internal error, exiting so that the daemon is restarted: %s", text, exc_info=error)
         if context.get(BLAMED) is not None:
-            for name in blames(context[BLAMED]):
+            for name in blocklist_keys(context[BLAMED]):
                 on_blame(name)
         logging.shutdown()
         os._exit(int(ExitCode.SOFTWARE))
@@ -135,7 +135,7 @@ def run_daemon(
             loop.add_signal_handler(number, stop.set)
         return await main(settings, stop)
 
-    threads = started_threads()
+    threads = start_worker_pool()
     gc.freeze()
     try:
         return asyncio.run(runner())

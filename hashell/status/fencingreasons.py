@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
-from hashell.model.agentcodes import outcome_words
+from hashell.model.agentcodes import describe_agent_result
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.ids import base_name
 from hashell.model.operation.evidence import read_reason
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from hashell.client.source import Source
 
 # Maximum seconds between a failure and the fencing attributed to it.
-_AFTER = 60.0
+_CAUSE_WINDOW = 60.0
 # Timeout for reading the fencing history, in seconds.
-_PATIENCE = 2.0
+_HISTORY_TIMEOUT = 2.0
 
 
 class FencingReasons:
@@ -62,7 +62,7 @@ class FencingReasons:
         near = [
             (resource, entry)
             for (node, resource), (when, entry) in self._cluster.failures.items()
-            if node == event.target and (not event.when or abs(event.when - when) <= _AFTER)
+            if node == event.target and (not event.when or abs(event.when - when) <= _CAUSE_WINDOW)
         ]
         if not near or not event.by_cluster:
             return ""
@@ -71,7 +71,7 @@ class FencingReasons:
         if found is None:
             return ""
         resource, entry = found
-        result = outcome_words(integer_of(entry, "rc-code"), integer_of(entry, "op-status"))
+        result = describe_agent_result(integer_of(entry, "rc-code"), integer_of(entry, "op-status"))
         return failure_text(entry.get("operation", ""), resource, event.target, result, read_reason(entry))
 
 
@@ -90,7 +90,7 @@ def _fencing_failure(
     return None
 
 
-class LossWatch:
+class FencingWatch:
     """Detects nodes that are fenced while a cluster operation is in progress."""
 
     def __init__(self, cluster: Cluster, before: Iterable[FencingEvent], cib: etree._Element) -> None:
@@ -99,11 +99,11 @@ class LossWatch:
         self._known = {_identity(event) for event in before}
 
     @classmethod
-    async def begin(cls, cluster: Cluster) -> LossWatch:
+    async def begin(cls, cluster: Cluster) -> FencingWatch:
         return cls(cluster, await ask_fencing_history(cluster), await cluster.cib())
 
     @classmethod
-    async def open(cls, source: Source) -> LossWatch:
+    async def open(cls, source: Source) -> FencingWatch:
         """Start watching over a new cluster connection. Raises HashellError."""
         return await cls.begin(await open_cluster(source))
 
@@ -119,22 +119,22 @@ class LossWatch:
             event
             for event in await ask_fencing_history(self._cluster)
             if _identity(event) not in self._known and event.target not in wanted
-            if not event.when or event.when > self._began - _AFTER  # the initial query may have timed out
+            if not event.when or event.when > self._began - _CAUSE_WINDOW  # the initial query may have timed out
         ]
         if new:
             waited = {node.name for node in read_status(self._cib, self._began).nodes if node.unclean}
             new = [event for event in new if event.target not in waited]
-        return lost(what, await self._reasons.told(new))
+        return diagnose_fencing(what, await self._reasons.told(new))
 
 
 @asynccontextmanager
-async def without_losses(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
+async def fail_on_fencing(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
     """Raise HashellError on exit if a node not in `wanted` was fenced during the block.
 
     A stop also appears to succeed when the node was fenced, and a caller that carried on could get the next node fenced
     too.
     """
-    watch = await LossWatch.begin(cluster)
+    watch = await FencingWatch.begin(cluster)
     try:
         yield
     except HashellError as error:
@@ -147,7 +147,7 @@ def _identity(event: FencingEvent) -> tuple[str, str, int]:
     return event.target, event.state, event.when
 
 
-def lost(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
+def diagnose_fencing(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
     """Return an error naming the nodes that were fenced during the operation `what`, if any."""
     said: dict[str, str] = {}
     for event in events:
@@ -171,7 +171,7 @@ async def ask_fencing_history(cluster: Cluster) -> list[FencingEvent]:
     if not cluster.live:
         return []
     try:
-        async with asyncio.timeout(_PATIENCE):
+        async with asyncio.timeout(_HISTORY_TIMEOUT):
             return await cluster.fencing_history()
     except TimeoutError:
         return []

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.xmltext import pretty
 
 
-def xml_of(tag: str, data: Mapping[str, Any], entries: Mapping[str, str]) -> str:
+def json_to_xml(tag: str, data: Mapping[str, Any], entries: Mapping[str, str]) -> str:
     """Return `data` as XML without a trailing newline. Scalars become attributes; lists and objects become elements.
 
     `entries` maps a list's name to the tag of its items, which defaults to that name. A scalar item is stored in the

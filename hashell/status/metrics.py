@@ -59,7 +59,7 @@ class Metrics:
     fail_counts: tuple[FailCount, ...]
 
 
-def metrics_of(ws: WorkingSet) -> Metrics:
+def collect_metrics(ws: WorkingSet) -> Metrics:
     return Metrics(ws.fencing_enabled, tuple(_nodes(ws)), tuple(_instances(ws)), tuple(_fail_counts(ws)))
 
 
@@ -85,7 +85,7 @@ def _instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
         for rsc in top.leaves():
             if rsc.removed and not rsc.active_nodes:
                 continue
-            group, clone = _above(rsc)
+            group, clone = _find_parents(rsc)
             lost = is_lost(rsc)
             yield InstanceFlags(
                 resource=rsc.display_id(),
@@ -105,7 +105,7 @@ def _instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
             )
 
 
-def _above(rsc: Resource) -> tuple[str, str]:
+def _find_parents(rsc: Resource) -> tuple[str, str]:
     """Return the ids of the resource's group and its clone or bundle, each "" if there is none."""
     group = clone = ""
     above = rsc.parent

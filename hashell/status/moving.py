@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.client.fencereach import bared_by_edit
+from hashell.client.fencereach import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.threeway import same
+from hashell.model.threeway import are_elements_equal
 from hashell.status.board.build import read_board
 from hashell.status.simulation.plans import plan_of
 
@@ -63,8 +63,8 @@ class Move:
 
     async def take_back(self) -> None:
         """Restore the previous constraints, even after an interrupted `begin`, unless `holds` is set."""
-        if self._begun and not self.holds and self._put_back(Cib(await self._cluster.newest())):
-            await self._cluster.change(self._put_back)
+        if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
+            await self._cluster.change(self._restore_constraints)
 
     async def leave(self) -> list[Diagnostic]:
         """Let the cluster finish the move without waiting, and return messages for the user.
@@ -73,15 +73,15 @@ class Move:
         after a needless outage.
         """
         try:
-            if not self._begun or not self._made(Cib(await self._cluster.newest())):
+            if not self._begun or not self._changed_constraints(Cib(await self._cluster.newest())):
                 return []
             return await self.end(settled=False)
         except HashellError as error:
             return [Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics]
 
-    def _put_back(self, cib: Cib) -> bool:
+    def _restore_constraints(self, cib: Cib) -> bool:
         """Restore the previous constraints in `cib` and return whether that changed it."""
-        made = self._made(cib)
+        made = self._changed_constraints(cib)
         placement.remove_constraints(cib, made)
         missing = self._before.keys() - _constraints(cib).keys()
         cib.section("constraints").extend(deepcopy(e) for name, e in self._before.items() if name in missing)
@@ -96,9 +96,9 @@ class Move:
         nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
         if not self._is_there(nodes) and not settled:
             self.holds = True
-            made = self._made(Cib(await self._cluster.cib()))
+            made = self._changed_constraints(Cib(await self._cluster.cib()))
             raise failed(
-                f"{self._name} is still moving {self.goal}, so {_named(made)}",
+                f"{self._name} is still moving {self.goal}, so {_describe_remaining(made)}",
                 f"run `resource clear {self._name}` when the move has finished",
                 reason="timed-out",
             )
@@ -112,32 +112,40 @@ class Move:
             )
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())
-        made, without = self._made(cib), Cib(deepcopy(cib.root))
+        made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
         placement.remove_constraints(without, made)
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
-                message=f"without its constraint {self._name} would move again, so {_named(made)}",
+                message=f"without its constraint {self._name} would move again, so {_describe_remaining(made)}",
                 hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps resources in place",
             )
             self.holds = True
-            return [arrived, stays, *bared_by_edit(without if self._origin is None else self._origin, cib)]
+            return [
+                arrived,
+                stays,
+                *fencing_gap_warnings_for_edit(without if self._origin is None else self._origin, cib),
+            ]
         await self._cluster.change(lambda cib: placement.remove_constraints(cib, made))
-        return [arrived, Note(message=_done(made))]
+        return [arrived, Note(message=_describe_removed(made))]
 
     def _is_there(self, nodes: list[str]) -> bool:
         return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
 
-    def _made(self, cib: Cib) -> list[str]:
+    def _changed_constraints(self, cib: Cib) -> list[str]:
         """Return the ids of the move and ban constraints added or changed since `begin`."""
         before = self._before
-        return [name for name, now in _constraints(cib).items() if name not in before or not same(now, before[name])]
+        return [
+            name
+            for name, now in _constraints(cib).items()
+            if name not in before or not are_elements_equal(now, before[name])
+        ]
 
 
-def _named(made: Sequence[str]) -> str:
+def _describe_remaining(made: Sequence[str]) -> str:
     return f"{made[0]} stays" if len(made) == 1 else f"{' and '.join(made)} stay"
 
 
-def _done(made: Sequence[str]) -> str:
+def _describe_removed(made: Sequence[str]) -> str:
     if len(made) == 1:
         return f"removed the temporary constraint {made[0]}"
     return f"removed the temporary constraints {' and '.join(made)}"

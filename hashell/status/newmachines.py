@@ -11,31 +11,31 @@ from typing import TYPE_CHECKING
 
 from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.operation.history import was_active
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
 
-def new_machines(before: _Element, after: _Element) -> Iterator[tuple[RemoteNode, str]]:
+def find_readdressed_remotes(before: _Element, after: _Element) -> Iterator[tuple[RemoteNode, str]]:
     """Yield each remote node with active resources whose address or port changes, and the node connected to it.
 
     The remote nodes are taken from `before`, which must include the status section.
     """
-    then = {node.name: node for node in _connected(after)}
-    for node in _connected(before):
+    then = {node.name: node for node in _list_remote_nodes(after)}
+    for node in _list_remote_nodes(before):
         new = then.get(node.name)
         if new is None or (new.address, new.port) == (node.address, node.port):
             continue
-        state = before.find(f"status/node_state[@uname={literal(node.name)}]")
+        state = before.find(f"status/node_state[@uname={xpath_literal(node.name)}]")
         if state is None or not any(map(was_active, state.iterfind("lrm/lrm_resources/lrm_resource"))):
             continue
-        path = f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(node.name)}]"
+        path = f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(node.name)}]"
         for found in filter(was_active, before.iterfind(path)):
             yield node, next(found.iterancestors("node_state")).get("uname", "")
 
 
-def _connected(cib: _Element) -> list[RemoteNode]:
+def _list_remote_nodes(cib: _Element) -> list[RemoteNode]:
     configuration = cib.find("configuration")
     found = remote_nodes(configuration) if configuration is not None else ()
     return [node for node in found if node.kind is NodeKind.REMOTE]

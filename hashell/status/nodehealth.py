@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
 
-def takes_nothing(ws: WorkingSet, node: Node) -> bool:
+def is_banned_by_health(ws: WorkingSet, node: Node) -> bool:
     """Return whether the node's health score bans all resources that require a healthy node."""
     return ws.health_strategy != "none" and health_score(ws, node) <= -INF
 
@@ -23,7 +23,7 @@ def worst_health(node: Node) -> str:
     return next((name for name, value in values.items() if value.lower() == "red"), next(iter(values), ""))
 
 
-def health_of(ws: WorkingSet, node: Node) -> tuple[str, str]:
+def describe_health(ws: WorkingSet, node: Node) -> tuple[str, str]:
     """Return the node's health attributes as text, and the command that deletes the worst one (or "")."""
     values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
     worst, remedy = worst_health(node), ""

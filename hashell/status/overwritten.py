@@ -21,7 +21,7 @@ _PENDING = f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@op-status='{int(ExecStat
 LEAVING = ("stop", "demote", "migrate_to")
 
 
-def recall_starts(cib: _Element, tasks: Collection[str]) -> None:
+def restore_start_records(cib: _Element, tasks: Collection[str]) -> None:
     """Insert a successful start before each pending operation of the kinds in `tasks`.
 
     The start becomes the oldest record, so all other records still apply.

@@ -21,15 +21,15 @@ if TYPE_CHECKING:
 # Length of the observation window, in seconds.
 PERIOD = 600.0
 
-Look = tuple[float, Sequence[FailureView]]  # epoch seconds and the failures at that time
+FailureSnapshot = tuple[float, Sequence[FailureView]]  # epoch seconds and the failures at that time
 
 
-class Pace:
+class FailureRateTracker:
     """Tracks failure rates across successive status boards of one cluster. May block to read scheduler inputs."""
 
     def __init__(self, source: Source) -> None:
         self._source = source
-        self._looks: list[Look] = []
+        self._looks: list[FailureSnapshot] = []
         self._asked = False
 
     def told(self, board: Board, now: float) -> Board:
@@ -37,20 +37,20 @@ class Pace:
         again = {failure.resource for failure in board.failures if failure.count > 1}
         if again and not self._asked:
             self._asked = True
-            self._looks[:0] = _saved(self._source, now - PERIOD, again)
+            self._looks[:0] = _load_saved_snapshot(self._source, now - PERIOD, again)
         self._looks = [look for look in self._looks if now - look[0] <= PERIOD]
         if not self._looks or self._looks[-1][1] != board.failures:
             self._looks.append((now, board.failures))
-        return with_pace(board, self._looks)
+        return with_failure_rates(board, self._looks)
 
 
-def with_pace(board: Board, looks: Sequence[Look]) -> Board:
+def with_failure_rates(board: Board, looks: Sequence[FailureSnapshot]) -> Board:
     """Return the board with failure rates derived from the snapshots in `looks`, which are oldest first."""
 
     def paced(failure: FailureView) -> FailureView:
         first = failure
         for _, failures in reversed(looks):
-            before = next((each for each in failures if _thing(each) == _thing(failure)), None)
+            before = next((each for each in failures if _failure_key(each) == _failure_key(failure)), None)
             if before is None and first.count > 1:
                 continue  # the history is briefly empty while a new DC collects it from all nodes
             if before is None or before.count > first.count:
@@ -62,11 +62,11 @@ def with_pace(board: Board, looks: Sequence[Look]) -> Board:
     return replace(board, failures=tuple(map(paced, board.failures))) if again else board
 
 
-def _thing(failure: FailureView) -> tuple[str, str, str]:
+def _failure_key(failure: FailureView) -> tuple[str, str, str]:
     return failure.resource, failure.node, failure.operation
 
 
-def _saved(source: Source, start: float, names: Collection[str]) -> list[Look]:
+def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -> list[FailureSnapshot]:
     """Return the first saved scheduler input since `start` with a failure of `names`, as at most one snapshot."""
     from hashell.status.history.records import PeInput, read_input
     from hashell.status.history.replay import replay_of

@@ -10,7 +10,7 @@ _PARAMETER = re.compile(r"(\w+_)?(err)?log(file)?")
 _OF_SYSTEMD = ("systemd", "service", "lsb")
 
 
-def log_of(agent: str, params: Mapping[str, str]) -> str:
+def find_service_log(agent: str, params: Mapping[str, str]) -> str:
     """Return a service's log file or the command that shows its log, or "" if unknown.
 
     `agent` is a specification such as `ocf:heartbeat:mysql` or `systemd:nginx`.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.coverage import Obstacle, Why, coverage_of
+from hashell.model.coverage import Obstacle, ObstacleReason, coverage_of
 from hashell.model.coverage.agents import Trait, trait_of
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
@@ -17,26 +17,26 @@ if TYPE_CHECKING:
     from hashell.status.ring.lease import LeaseView
 
 # Seconds for dispatching actions and collecting their results, excluding agent run time.
-_ORDERS = 0.1
+_DISPATCH_SECONDS = 0.1
 # Minimum start time, in seconds, for which cloning the server is suggested.
 _WORTH_A_CLONE = 0.1
 
 _BECAUSE = {
-    Why.DATA: "because {id} is stateful",
-    Why.PROMOTABLE: "because {id} is promoted on one node",
-    Why.BUNDLE: "because of the containers of {id}",
-    Why.NAMESPACE: "because {id} is in another network namespace, where the lease cannot block its traffic",
-    Why.UNKNOWN: "because it is not known whether {id} shares data",
-    Why.REQUIRES: "because {id} requires it",
-    Why.REFUSED: "because {id} opts out with fencing-lease",
-    Why.NO_ADDRESS: "because {id} is not tied to a virtual IP",
-    Why.REMOTE: "because {id} runs Pacemaker Remote",
-    Why.UNFENCING: "because {id} involves unfencing",
+    ObstacleReason.DATA: "because {id} is stateful",
+    ObstacleReason.PROMOTABLE: "because {id} is promoted on one node",
+    ObstacleReason.BUNDLE: "because of the containers of {id}",
+    ObstacleReason.NAMESPACE: "because {id} is in another network namespace, where the lease cannot block its traffic",
+    ObstacleReason.UNKNOWN: "because it is not known whether {id} shares data",
+    ObstacleReason.REQUIRES: "because {id} requires it",
+    ObstacleReason.REFUSED: "because {id} opts out with fencing-lease",
+    ObstacleReason.NO_ADDRESS: "because {id} is not tied to a virtual IP",
+    ObstacleReason.REMOTE: "because {id} runs Pacemaker Remote",
+    ObstacleReason.UNFENCING: "because {id} involves unfencing",
 }
-_HELPS = {
-    Why.UNKNOWN: "if {id} keeps no data on shared disks: `resource meta {id} set fencing-lease yes`",
-    Why.REQUIRES: "`resource meta {id} delete requires` restores the default",
-    Why.REFUSED: "`resource meta {id} delete fencing-lease` restores the default",
+_REMEDIES = {
+    ObstacleReason.UNKNOWN: "if {id} keeps no data on shared disks: `resource meta {id} set fencing-lease yes`",
+    ObstacleReason.REQUIRES: "`resource meta {id} delete requires` restores the default",
+    ObstacleReason.REFUSED: "`resource meta {id} delete fencing-lease` restores the default",
 }
 
 
@@ -57,7 +57,7 @@ class Takeover:
         if not lease.spare:
             return "stays down when its node is lost: the cluster would lose quorum until a node returns"
         if lease.held and self.covered:
-            seconds = lease.seconds + _ORDERS + self.starts
+            seconds = lease.seconds + _DISPATCH_SECONDS + self.starts
             more = f" plus the start time of {' '.join(self.untimed)}" if self.untimed else ""
             return f"is unavailable for about {seconds:.1f} s{more} when its node is lost (lease)"
         if self.obstacle is None:
@@ -66,7 +66,10 @@ class Takeover:
             reasons = [f"because {what}: {lease.reason}", helps]
         else:
             names = {"id": self.obstacle.id}
-            reasons = [_BECAUSE[self.obstacle.why].format(**names), _HELPS.get(self.obstacle.why, "").format(**names)]
+            reasons = [
+                _BECAUSE[self.obstacle.why].format(**names),
+                _REMEDIES.get(self.obstacle.why, "").format(**names),
+            ]
         return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
 
     def advice(self) -> str:
@@ -106,12 +109,12 @@ def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> li
     now, then = lease.under(before), lease.under(after)
     if not now.held and not then.held:
         return []
-    old = {id: _kind(each, now) for id, each in takeovers(before).items()}
+    old = {id: _comparison_key(each, now) for id, each in takeovers(before).items()}
     new = takeovers(after).items()
-    return [f"{id} {each.text(then)}" for id, each in new if old.get(id) != _kind(each, then)]
+    return [f"{id} {each.text(then)}" for id, each in new if old.get(id) != _comparison_key(each, then)]
 
 
-def _kind(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
+def _comparison_key(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
     """Return a key for comparing failover behaviour that ignores durations."""
     return lease.held, lease.reason, takeover.covered, takeover.obstacle
 

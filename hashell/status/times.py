@@ -9,7 +9,7 @@ from datetime import datetime, timedelta, timezone, tzinfo
 from hashell.client.diagnostics import CommandFailed
 from hashell.model.dates import DateTime, local_now
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import in_calendar
+from hashell.model.values import clamp_epoch
 
 # In `crm report` syntax, m means months; with a leading minus, it means minutes.
 _AGO = re.compile(r"(\d{1,6})([YmwdHMS])")
@@ -27,14 +27,14 @@ def host_moment(seconds: int) -> DateTime:
     return local_now(seconds, time.localtime(seconds).tm_gmtoff)
 
 
-def clock(epoch: float, now: float) -> str:
+def format_clock(epoch: float, now: float) -> str:
     """Format `epoch` as a time of day, including the date if it differs from that of `now`."""
-    moment = datetime.fromtimestamp(in_calendar(epoch))
+    moment = datetime.fromtimestamp(clamp_epoch(epoch))
     same = moment.date() == datetime.fromtimestamp(now).date()
     return moment.strftime("%H:%M:%S" if same else "%Y-%m-%d %H:%M")
 
 
-def span(seconds: float) -> str:
+def format_span(seconds: float) -> str:
     """Format a duration in hours, minutes or seconds, such as `10 min`."""
     unit, size = next((each for each in (("h", 3600), ("min", 60)) if seconds >= 2 * each[1]), ("s", 1))
     return f"{round(seconds / size)} {unit}"
@@ -53,7 +53,7 @@ def parse_time(text: str, now: float) -> float:
         if found := _BACK.fullmatch(word):
             unit = found[2].lower()
             return _ago(int(found[1]), _UNITS[unit if unit in "wd" else unit.upper()], now)
-        return now if word == "now" else _moment(word, now)
+        return now if word == "now" else _parse_absolute(word, now)
     except (ValueError, OverflowError, OSError) as error:
         zone = error.args[0] if isinstance(error, _UnknownZone) else ""
         raise HashellError(
@@ -77,7 +77,7 @@ def _ago(count: int, unit: str, now: float) -> float:
     return max(0.0, (datetime.fromtimestamp(now) - relativedelta(None, None, **{unit: count})).timestamp())
 
 
-def _moment(word: str, now: float) -> float:
+def _parse_absolute(word: str, now: float) -> float:
     from dateutil import parser
 
     if not any(c.isdigit() for c in word):  # dateutil would accept `sat`

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from hashell.model.waits import Expiry, Wait, WaitReason
-from hashell.status.times import span
+from hashell.status.times import format_span
 
 #: Shorter waits, in seconds, are part of every transition.
 NOTICEABLE = 5.0
@@ -52,4 +52,4 @@ def describe_wait(wait: Wait) -> str:
     if is_overdue(wait):
         return f"the DC is still waiting for {event}"
     consequence = _CONSEQUENCES.get(wait.expiry, "the wait expires")
-    return f"the DC is waiting for {event} ({consequence} in {span(max(1.0, wait.remaining))})"
+    return f"the DC is waiting for {event} ({consequence} in {format_span(max(1.0, wait.remaining))})"

@@ -8,10 +8,10 @@ import signal
 import threading
 
 # Seconds allowed for a graceful exit.
-_PATIENCE = 10.0
+_EXIT_TIMEOUT = 10.0
 
 
-def end_with(source: int, word: signal.Signals) -> None:
+def exit_on_hangup(source: int, word: signal.Signals) -> None:
     """Send this process the signal `word`, to exit gracefully, when the file descriptor `source` hangs up.
 
     The web server's or terminal's own notification can be missed during startup or a blocked write. The monitor would
@@ -25,5 +25,5 @@ def _watch(source: int, word: signal.Signals) -> None:
     closed.register(source, 0)  # POLLHUP is reported regardless of the mask
     closed.poll()
     os.kill(os.getpid(), word)
-    threading.Event().wait(_PATIENCE)
+    threading.Event().wait(_EXIT_TIMEOUT)
     os._exit(1)

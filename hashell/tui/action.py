@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Refused
-from hashell.client.undo.change import Change, put_back
+from hashell.client.undo.change import Change, revert_changes
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import nodes, placement, roles, values
 from hashell.model.diagnostics import HashellError
@@ -30,7 +30,7 @@ class Action:
         return " ".join(filter(None, (self.verb, self.subject or "cluster", self.argument)))
 
 
-def edit_of(action: Action) -> Callable[[Cib], object] | None:
+def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
     """Return the CIB edit that implements an action, or None if it needs a request to a daemon."""
     subject, argument = action.subject, action.argument
     table: dict[str, Callable[[Cib], object]] = {
@@ -41,19 +41,19 @@ def edit_of(action: Action) -> Callable[[Cib], object] | None:
         "stop": lambda cib: roles.set_target_role(cib, subject, "Stopped"),
         "promote": lambda cib: roles.set_promotion(cib, subject, "Promoted"),
         "demote": lambda cib: roles.set_promotion(cib, subject, "Unpromoted"),
-        "standby": lambda cib: _node(cib, subject, "standby", argument == "on"),
-        "maintenance": lambda cib: _maintenance(cib, subject, argument == "on"),
+        "standby": lambda cib: _set_node_flag(cib, subject, "standby", argument == "on"),
+        "maintenance": lambda cib: _set_maintenance(cib, subject, argument == "on"),
     }
     return table.get(action.verb)
 
 
 def check_possible(action: Action, cib: _Element) -> None:
     """Raise HashellError if the configuration rules out the action, such as promoting a non-promotable resource."""
-    if edit := edit_of(action):
+    if edit := cib_edit_for(action):
         edit(Cib(deepcopy(cib)))
 
 
-def command_of(action: Action, nodes: Collection[str]) -> str:
+def shell_command_for(action: Action, nodes: Collection[str]) -> str:
     """Return the hashell command equivalent to an action. `nodes` are the cluster's node names."""
     verb, subject, argument = action.verb, action.subject, action.argument
     match verb:
@@ -70,25 +70,25 @@ def command_of(action: Action, nodes: Collection[str]) -> str:
     return " ".join(filter(None, ("resource", verb, subject, argument)))
 
 
-def _maintenance(cib: Cib, subject: str, on: bool) -> None:
+def _set_maintenance(cib: Cib, subject: str, on: bool) -> None:
     """Set maintenance mode for a node, a resource or, if `subject` is empty, the whole cluster."""
     value = "true" if on else "false"
     if not subject:
         values.set_option(cib, "maintenance-mode", value)
     elif subject in cib.node_names():
-        _node(cib, subject, "maintenance", on)
+        _set_node_flag(cib, subject, "maintenance", on)
     else:
         roles.set_meta(cib, subject, "maintenance", value)
 
 
-def _node(cib: Cib, name: str, attribute: str, on: bool) -> None:
+def _set_node_flag(cib: Cib, name: str, attribute: str, on: bool) -> None:
     if on:
-        nodes.begin_node_attribute(cib, name, attribute)
+        nodes.enable_node_attribute(cib, name, attribute)
     else:
-        nodes.end_node_attribute(cib, name, attribute)
+        nodes.clear_node_attribute(cib, name, attribute)
 
 
-def without_change(change: Change) -> Callable[[Cib], None]:
+def rollback_edit(change: Change) -> Callable[[Cib], None]:
     """Return a CIB edit that rolls back `change` and preserves later changes."""
 
     def edit(cib: Cib) -> None:
@@ -96,6 +96,6 @@ def without_change(change: Change) -> Callable[[Cib], None]:
             raise HashellError(
                 Refused(what=f"rolling back {change.command}", reason="the configuration has been reset since then")
             )
-        cib.root = put_back([change], cib.root)
+        cib.root = revert_changes([change], cib.root)
 
     return edit

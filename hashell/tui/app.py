@@ -21,23 +21,23 @@ from textual.widgets import Input, Static, TabbedContent, TabPane
 
 from hashell.client.source import LiveSource
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.terminaltext import harmless
+from hashell.model.terminaltext import strip_controls
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.starting import coming
-from hashell.tui.beside import Beside, Question
+from hashell.status.board.starting import group_pending_starts
+from hashell.tui.beside import Beside, DetailRequest
 from hashell.tui.boardrows import board_columns, board_rows
 from hashell.tui.clusterlist import urgency
 from hashell.tui.feed import Feed
-from hashell.tui.going import GoingActions
+from hashell.tui.going import NavigationActions
 from hashell.tui.grid import Grid
-from hashell.tui.header import card_text, footer_text, header_text, problems_text
-from hashell.tui.keys import COMMANDS, TABS, keys_of
-from hashell.tui.sources import Watched
+from hashell.tui.header import cluster_summary_text, footer_text, header_text, problems_text
+from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
+from hashell.tui.sources import MonitorTarget
 from hashell.tui.storyview import StoryView
 from hashell.tui.tabs import COLUMNS, rows_of
-from hashell.tui.themes import THEMES, Colourless, of_the_past, palette, themes_for
+from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for
 from hashell.tui.view import ClusterView
-from hashell.tui.ways import Ways
+from hashell.tui.ways import EndpointSelector
 
 # Minimum useful width of one cluster's board, in cells.
 _BOARD_WIDTH = 60
@@ -46,22 +46,22 @@ _AROUND_ROWS = 3
 # Widgets that are given their height before the table and the detail pane.
 _AROUND = ("#header", "#problems-line", "#elsewhere", "#filter", "#search", "#footer")
 # Maximum number of summary lines for off-screen clusters. The cluster list shows all of them.
-_ELSEWHERE = 4
+_MAX_OFFSCREEN_LINES = 4
 #: Textual's own actions that write a file or signal the process.
 _HOST_ACTIONS = ("screenshot", "suspend_process")
 
 
-class _Harmless(LineFilter):
+class _ControlCharacterFilter(LineFilter):
     """A line filter that removes zero-width terminal control characters."""
 
     def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
-        return [Segment(harmless(text), style, control) for text, style, control in segments]
+        return [Segment(strip_controls(text), style, control) for text, style, control in segments]
 
 
-_HARMLESS = _Harmless()
+_CONTROL_CHARACTER_FILTER = _ControlCharacterFilter()
 
 
-class Monitor(GoingActions):
+class Monitor(NavigationActions):
     """The monitor application. `read_only` disables all changes; `begin` names an action to run at startup."""
 
     TITLE = "hashell monitor"
@@ -106,7 +106,7 @@ class Monitor(GoingActions):
 
     def __init__(
         self,
-        watched: list[Watched],
+        watched: list[MonitorTarget],
         *,
         read_only: bool = False,
         restricted: bool = False,
@@ -126,9 +126,9 @@ class Monitor(GoingActions):
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         """Return the output filters, replacing Textual's NO_COLOR filter because it paints a grey background."""
-        plain = Colourless(self.current_theme.dark) if self.no_color else None
+        plain = NoColourFilter(self.current_theme.dark) if self.no_color else None
         usual = super().get_line_filters()
-        return [*(plain if plain and isinstance(one, Monochrome) else one for one in usual), _HARMLESS]
+        return [*(plain if plain and isinstance(one, Monochrome) else one for one in usual), _CONTROL_CHARACTER_FILTER]
 
     def compose(self) -> ComposeResult:
         yield Static(id="header", markup=False)
@@ -166,20 +166,22 @@ class Monitor(GoingActions):
         for view, feed in zip(self.views, self.feeds):
             self.run_worker(feed.run(), group="feed")
             if isinstance(view.watched.source, LiveSource) and not self.read_only:
-                self.run_worker(self.ask_about_way_back(view.watched.source), group="way back", exit_on_error=False)
+                self.run_worker(
+                    self.offer_pending_confirmations(view.watched.source), group="way back", exit_on_error=False
+                )
         self.set_interval(0.5, self.draw_header)
         self.draw()
-        self.screen.screen_layout_refresh_signal.subscribe(self, self._laid_out)
+        self.screen.screen_layout_refresh_signal.subscribe(self, self._handle_layout_refresh)
         self.board_grid().focus()
         if self._begin:
             self.call_after_refresh(self.run_action, self._begin)
-        elif len(self.views) > self._fit + _ELSEWHERE:
+        elif len(self.views) > self._clusters_per_screen + _MAX_OFFSCREEN_LINES:
             self.call_after_refresh(self.action_clusters)
 
     # -- data ---------------------------------------------------------------------------------------------------
 
     def _feed(self, view: ClusterView) -> Feed:
-        ways = Ways(view)
+        ways = EndpointSelector(view)
         return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
@@ -188,7 +190,7 @@ class Monitor(GoingActions):
         self.draw()
         for screen in self.screen_stack if view is self.view else ():
             if isinstance(screen, StoryView):
-                screen.look_again()
+                screen.request_refresh()
 
     def _state(self, view: ClusterView, trouble: str) -> None:
         view.trouble = trouble
@@ -201,7 +203,7 @@ class Monitor(GoingActions):
         for grid in self.query(Grid):
             grid.restyle(self.styles_by_word)
         self.draw_header()
-        self.call_after_refresh(self._share_room)
+        self.call_after_refresh(self._divide_height)
 
     # -- drawing ------------------------------------------------------------------------------------------------
 
@@ -214,7 +216,7 @@ class Monitor(GoingActions):
         tab = self.tab
         if tab == "board":
             for index, view in enumerate(self.views):
-                if not self._is_seen(index):
+                if not self._is_cluster_visible(index):
                     continue
                 board = view.shown.board
                 rows = board_rows(
@@ -222,7 +224,7 @@ class Monitor(GoingActions):
                 )
                 self.board_grid(index).show(rows, board_columns(board))
         else:
-            rows = rows_of(tab, self.view, time.time(), self.called)
+            rows = rows_of(tab, self.view, time.time(), self.format_command)
             kept = rows
             if self.wanted:
                 kept = [row for row in rows if any(self.wanted.lower() in text.lower() for text, _ in row.cells)]
@@ -230,23 +232,23 @@ class Monitor(GoingActions):
                 kept, hides=f"with “{self.wanted}”" if len(kept) < len(rows) else ""
             )
         self._draw_filter()
-        self.call_after_refresh(self._share_room)
+        self.call_after_refresh(self._divide_height)
 
     @property
-    def _fit(self) -> int:
+    def _clusters_per_screen(self) -> int:
         """The number of clusters that fit side by side."""
         return max(self.size.width // _BOARD_WIDTH, 1)
 
-    def _is_seen(self, index: int) -> bool:
+    def _is_cluster_visible(self, index: int) -> bool:
         """Return whether a cluster is on screen together with the current one."""
-        return index // self._fit == self.current // self._fit
+        return index // self._clusters_per_screen == self.current // self._clusters_per_screen
 
     def _choose_boards(self) -> None:
         """Show as many clusters as there is room for, the current one among them."""
         main = self.screen_stack[0]
         for index in range(len(self.views)):
-            main.query_one(f"#cluster-{index}").display = self._is_seen(index)
-        main.query_one("#boards").set_class(min(self._fit, len(self.views)) == 1, "alone")
+            main.query_one(f"#cluster-{index}").display = self._is_cluster_visible(index)
+        main.query_one("#boards").set_class(min(self._clusters_per_screen, len(self.views)) == 1, "alone")
 
     def _draw_filter(self) -> None:
         """Show a banner while a filter is active, so that a partial table is not mistaken for a complete one."""
@@ -256,17 +258,17 @@ class Monitor(GoingActions):
         text = f" FILTER: only rows {' and '.join(kinds)}   Esc: all rows "
         self._put("#filter", Text(text, self.styles_by_word.get("mark", Style()) + Style(reverse=True)))
 
-    def _laid_out(self, _: Screen[object]) -> None:
+    def _handle_layout_refresh(self, _: Screen[object]) -> None:
         """Divide the height again if it has changed: after a resize, other widgets may be laid out after the table."""
-        if self._room_left() != self._shared:
-            self._share_room()
+        if self._available_height() != self._shared:
+            self._divide_height()
 
-    def _room_left(self) -> int:
+    def _available_height(self) -> int:
         """Return the number of lines available between the header and the footer."""
         around = [one for one in map(self.screen_stack[0].query_one, _AROUND) if one.display]
         return self.size.height - sum(one.outer_size.height for one in around)
 
-    def _share_room(self) -> None:
+    def _divide_height(self) -> None:
         """Give the table the height it needs, and the rest to the detail pane if that is enough to show it."""
         if not self.is_running or not self.screen_stack:
             return
@@ -274,32 +276,33 @@ class Monitor(GoingActions):
         beside, tabs = main.query_one(Beside), main.query_one(TabbedContent)
         grids = list(main.query("#boards Grid").results(Grid)) if self.tab == "board" else [self.grid()]
         needed = max(1, *(len(grid.rows) for grid in grids)) + _AROUND_ROWS + (len(self.views) > 1)
-        self._shared = self._room_left()
-        beside.give_room(self._shared - needed)
+        self._shared = self._available_height()
+        beside.set_available_height(self._shared - needed)
         tabs.styles.height = needed if beside.display else "1fr"
-        self._tell_beside()
+        self._update_detail_pane()
 
-    def _tell_beside(self) -> None:
+    def _update_detail_pane(self) -> None:
         row, beside = self.under_cursor(), self.screen_stack[0].query_one(Beside)
         if row is None or self.view.shown.cib is None:
             beside.ask(None, self.view.events())
             return
-        board, node = self.view.shown.board, self.node_here()
+        board, node = self.view.shown.board, self.selected_node()
         names = {row.subject} | ({node.name} if node is not None and row.kind == "node" else set())
         inside = [r for r in board.resources if r.key == row.key] if self.tab == "board" else []
         for top in inside:
             names |= board.parts(top)
         problems, notices = (
-            [f"  {each.worded(self.called)}" for each in found] for found in (self.view.problems(), self.view.notices())
+            [f"  {each.render_message(self.format_command)}" for each in found]
+            for found in (self.view.problems(), self.view.notices())
         )
         told = [*(["Problems", *problems] if problems else []), *(["Notices", *notices] if notices else [])]
-        question = Question(
+        question = DetailRequest(
             self.view.shown,
             row,
             node.name if node is not None else "",
             names,
             self.tab,
-            [*(told or [self.view.without_problems.capitalize()]), *self._next_step(bool(told))],
+            [*(told or [self.view.empty_problems_text.capitalize()]), *self._next_step(bool(told))],
             replay.records if (replay := self.view.watched.replay) is not None else None,
         )
         beside.ask(question, self.view.events())
@@ -325,23 +328,24 @@ class Monitor(GoingActions):
         self._put("#header", text)
         self._put("#problems-line", self._problems(now, width))
         self._put(
-            "#footer", footer_text(styles, keys_of(self.tab, self.can_change, self.can_configure), size=self.size)
+            "#footer",
+            footer_text(styles, commands_for_tab(self.tab, self.can_change, self.can_configure), size=self.size),
         )
         elsewhere: list[tuple[int, Text]] = []
         for index, one in enumerate(self.views):
             stale = bool(one.trouble) and one.is_present
-            self.board_grid(index).restyle(of_the_past(styles) if stale else styles)
+            self.board_grid(index).restyle(stale_palette(styles) if stale else styles)
             card = main.query_one(f"#card-{index}", Static)
             seen = self.tab == "board" and bool(main.query_one(f"#cluster-{index}").display)
             age = self.feeds[index].age
             if len(self.views) > 1:
                 room = max(card.size.width - 2, 20)
-                self._put(f"#card-{index}", card_text(one, age, index == self.current, styles, room))
+                self._put(f"#card-{index}", cluster_summary_text(one, age, index == self.current, styles, room))
             if not seen and index != self.current:
-                elsewhere.append((urgency(one), card_text(one, age, False, styles, width)))
+                elsewhere.append((urgency(one), cluster_summary_text(one, age, False, styles, width)))
         hidden = [card for _, card in elsewhere]
-        if len(hidden) > _ELSEWHERE:
-            worst = [card for _, card in sorted(elsewhere, key=lambda each: each[0])][: _ELSEWHERE - 1]
+        if len(hidden) > _MAX_OFFSCREEN_LINES:
+            worst = [card for _, card in sorted(elsewhere, key=lambda each: each[0])][: _MAX_OFFSCREEN_LINES - 1]
             more = f"  … and {len(hidden) - len(worst)} more clusters   C: all of them"
             hidden = [*worst, Text(more, styles.get("mark", Style()))]
         elif hidden:
@@ -357,7 +361,7 @@ class Monitor(GoingActions):
             layout = before is None or before.plain.count("\n") != text.plain.count("\n")
             self.screen_stack[0].query_one(selector, Static).update(text, layout=layout)
             if layout:
-                self.call_after_refresh(self._share_room)
+                self.call_after_refresh(self._divide_height)
 
     def _problems(self, now: float, width: int) -> Text:
         if self.view.shown.cib is None:
@@ -365,10 +369,10 @@ class Monitor(GoingActions):
         height = self.size.height
         most = 2 if height < 20 else 4 if height < 40 else 8
         stale = self.view.trouble and self.view.is_present
-        styles = of_the_past(self.styles_by_word) if stale else self.styles_by_word
-        under_way = coming(self.view.shown.board)
-        without = self.view.without_problems
-        return problems_text(self.view.findings(), now, most, styles, self.called, width, under_way, without)
+        styles = stale_palette(self.styles_by_word) if stale else self.styles_by_word
+        under_way = group_pending_starts(self.view.shown.board)
+        without = self.view.empty_problems_text
+        return problems_text(self.view.findings(), now, most, styles, self.format_command, width, under_way, without)
 
     def board_grid(self, index: int | None = None) -> Grid:
         chosen = self.current if index is None else index
@@ -403,7 +407,7 @@ class Monitor(GoingActions):
             event.prevent_default()
 
     def on_grid_moved(self) -> None:
-        self._tell_beside()
+        self._update_detail_pane()
 
     def on_resize(self) -> None:
         self.draw()

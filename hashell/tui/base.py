@@ -11,7 +11,7 @@ from textual.worker import WorkerFailed
 from hashell.status.board.views import NodeView, ResourceView
 from hashell.tui.feed import Feed
 from hashell.tui.grid import Grid, Row
-from hashell.tui.keys import in_keys, key_for
+from hashell.tui.keys import key_for, replace_commands_with_keys
 from hashell.tui.typeahead import TypeAhead
 from hashell.tui.view import ClusterView
 
@@ -41,7 +41,7 @@ class MonitorBase(TypeAhead):
         """Whether the configuration may be edited, which includes running any program on the nodes."""
         return self.can_change and not self.restricted
 
-    def called(self, command: str) -> str:
+    def format_command(self, command: str) -> str:
         """Format a suggested hashell command: as the equivalent key if changes are allowed, otherwise quoted."""
         return key_for(command, is_listed=self.tab == "problems") if self.can_change else f"`{command}`"
 
@@ -71,7 +71,7 @@ class MonitorBase(TypeAhead):
     def under_cursor(self) -> Row | None:
         return self.grid().row
 
-    def resource_here(self) -> ResourceView | None:
+    def selected_resource(self) -> ResourceView | None:
         """Return the resource under the cursor, if any."""
         row = self.under_cursor()
         if row is None or row.kind not in ("resource", "failure"):
@@ -81,7 +81,7 @@ class MonitorBase(TypeAhead):
         base = row.subject.partition(":")[0]
         return exact or next((r for r in views if r.id.partition(":")[0] == base), None)
 
-    def node_here(self) -> NodeView | None:
+    def selected_node(self) -> NodeView | None:
         """Return the node of the cursor's row or column, if any."""
         row = self.under_cursor()
         name = ""
@@ -112,7 +112,7 @@ class MonitorBase(TypeAhead):
 
         Markup is always disabled, because agent output and names may contain brackets.
         """
-        said = in_keys(message) if self.can_change else message
+        said = replace_commands_with_keys(message) if self.can_change else message
         super().notify(said, title=title, severity=severity, timeout=timeout, markup=False)
 
     def warn(self, text: str) -> None:

@@ -13,22 +13,28 @@ from textual.timer import Timer
 from textual.widget import Widget
 
 from hashell.lightclass import dataclass
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.history.records import Records
-from hashell.status.why.story import Story, element_story, fencing_story, node_story, resource_story
+from hashell.status.why.story import (
+    DetailReport,
+    build_element_details,
+    build_fencing_details,
+    build_node_details,
+    build_resource_details,
+)
 from hashell.tui.grid import Row
-from hashell.tui.prose import prose
-from hashell.tui.telling import fencing_of
+from hashell.tui.prose import render_lines
+from hashell.tui.telling import fencing_event_for_row
 
 # Minimum height at which the pane is shown.
-LEAST = 5
+MIN_PANE_HEIGHT = 5
 # Minimum width at which events are shown next to the details.
 _WIDE = 120
 # Seconds after which details that lag behind the table are marked as outdated.
-_PATIENCE = 0.7
+_OUTDATED_SECONDS = 0.7
 _OLD = "(outdated; refreshing …)"
 # Seconds that the cursor must rest before details are computed, and the pause afterwards as a multiple of the CPU time
 # used.
@@ -36,7 +42,7 @@ _CALM, _REST = 0.2, 2.0
 
 
 @dataclass(frozen=True, eq=False)
-class Question:
+class DetailRequest:
     """A request for details on the selected row and node column. `names` holds the row's subject and its children."""
 
     shot: Snapshot
@@ -52,7 +58,7 @@ class Question:
         """Whether the pane repeats the row's text, which may be wider than the screen."""
         return self.tab != "board"
 
-    def is_like(self, other: Question | None) -> bool:
+    def is_like(self, other: DetailRequest | None) -> bool:
         """Return whether `other` would produce the same details. Successful monitor results make no difference."""
         return other is not None and self._depends_on() == other._depends_on()
 
@@ -68,7 +74,7 @@ class Question:
             board.failures,
             board.fencing,
             about,
-            _decisive(self.shot),
+            _scheduler_fingerprint(self.shot),
         )
 
     @property
@@ -87,24 +93,28 @@ class Question:
             return lines or [*self.instead]
         return [*lines, *([""] if lines else []), story.title, *story.text().splitlines()]
 
-    def _story(self) -> Story | None:
+    def _story(self) -> DetailReport | None:
         row, shot = self.row, self.shot
         if shot.cib is None:
             return None
         # Parsing a large log takes seconds and hundreds of megabytes each time it grows, so logs are read only on
         # Enter.
         decisions = self.records and self.records.without_logs()
-        if self.tab == "fencing" and (event := fencing_of(shot, row)) is not None:
-            return fencing_story(event, decisions)
+        if self.tab == "fencing" and (event := fencing_event_for_row(shot, row)) is not None:
+            return build_fencing_details(event, decisions)
         if row.kind == "node" and (self.node or row.subject):
-            return node_story(shot, self.node or row.subject, records=decisions)
+            return build_node_details(shot, self.node or row.subject, records=decisions)
         if row.kind == "constraint":
-            return element_story(shot, row.subject)
+            return build_element_details(shot, row.subject)
         known = any(r.id.partition(":")[0] == row.subject.partition(":")[0] for r in shot.board.resources)
-        return resource_story(shot, row.subject, self.node) if row.kind in ("resource", "failure") and known else None
+        return (
+            build_resource_details(shot, row.subject, self.node)
+            if row.kind in ("resource", "failure") and known
+            else None
+        )
 
 
-def _decisive(shot: Snapshot) -> tuple[object, ...]:
+def _scheduler_fingerprint(shot: Snapshot) -> tuple[object, ...]:
     """Return a fingerprint of scheduler inputs missing from the board: CIB version and transient node attributes."""
     if shot.cib is None:
         return ()
@@ -132,11 +142,11 @@ class Lines(Widget):
 
     def render(self) -> Text:
         width, room = self.content_size
-        shown = prose([_OLD, *self._lines] if self._old else self._lines, width)
-        return Text("\n").join(fitting(shown, room))
+        shown = render_lines([_OLD, *self._lines] if self._old else self._lines, width)
+        return Text("\n").join(truncate_lines(shown, room))
 
 
-def fitting(shown: list[Text], room: int) -> list[Text]:
+def truncate_lines(shown: list[Text], room: int) -> list[Text]:
     """Truncate `shown` to `room` lines, without leaving a heading at the end."""
     if len(shown) <= room:
         return shown
@@ -157,7 +167,7 @@ class Beside(Horizontal):
 
     def __init__(self) -> None:
         super().__init__(id="beside")
-        self._asked: Question | None = None
+        self._asked: DetailRequest | None = None
         self._new = asyncio.Event()
         self._since: Timer | None = None  # runs while newer details are being computed
 
@@ -166,14 +176,14 @@ class Beside(Horizontal):
         yield Lines("beside-events")
 
     def on_mount(self) -> None:
-        self.run_worker(self._tell(), group="beside")
+        self.run_worker(self._compute_details(), group="beside")
 
-    def give_room(self, lines: int) -> None:
+    def set_available_height(self, lines: int) -> None:
         """Show the pane if at least its minimum height is available, and hide it otherwise."""
-        self.display = lines >= LEAST
+        self.display = lines >= MIN_PANE_HEIGHT
         self.query_one("#beside-events").display = self.app.size.width >= _WIDE
 
-    def ask(self, question: Question | None, events: Sequence[Event]) -> None:
+    def ask(self, question: DetailRequest | None, events: Sequence[Event]) -> None:
         """Show the events immediately and the details once computed. `question` is None for an empty table."""
         if not self.display:
             return
@@ -192,9 +202,9 @@ class Beside(Horizontal):
             return
         self._new.set()
         if self._since is None:
-            self._since = self.set_timer(_PATIENCE, self.query_one("#beside-story", Lines).age)
+            self._since = self.set_timer(_OUTDATED_SECONDS, self.query_one("#beside-story", Lines).age)
 
-    async def _tell(self) -> None:
+    async def _compute_details(self) -> None:
         while True:
             await self._new.wait()
             self._new.clear()
@@ -224,6 +234,6 @@ def event_lines(subject: str, names: Collection[str], events: Sequence[Event]) -
     lines: list[str] = []
     for title, found in (*told, ("Other events" if about else "Recent events", others)):
         if found or not lines:
-            shown = [f"  {stamp(event.when)} {event.text}" for event in reversed(found)]
+            shown = [f"  {format_local_time(event.when)} {event.text}" for event in reversed(found)]
             lines += [*([""] if lines else []), title, *shown]
     return lines

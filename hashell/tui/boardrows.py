@@ -37,7 +37,7 @@ _SHORT = {
     "Stopped": "stopped",
     "Lost": "lost",
 }
-_WELL = ("Started", "Promoted", "Unpromoted")
+_RUNNING_ROLES = ("Started", "Promoted", "Unpromoted")
 
 
 @dataclass
@@ -88,11 +88,11 @@ def board_rows(
     names = tuple(node.name for node in board.nodes)
     rows = [_node_row(board), *_kind_row(board)]
     resources = sorted(board.resources, key=lambda view: view.depth == 0 and view.agent == _CONNECTION)
-    quiet = _quiet_connections(resources)
+    quiet = _hidden_connections(resources)
     size = len(resources)
     index = 0
     wanted = text.lower()
-    told = _told(board) if only_problems else None
+    told = _problem_resources(board) if only_problems else None
     while index < size:
         view = resources[index]
         end = index + 1
@@ -100,13 +100,13 @@ def board_rows(
             end += 1
         parts = tuple(resources[index + 1 : end])
         folded = bool(parts) and not wanted and not only_problems and folds.folded(view.key, size)
-        if _wanted(view, parts, told, wanted) and not (view.id in quiet and not wanted):
+        if _matches_filters(view, parts, told, wanted) and not (view.id in quiet and not wanted):
             rows.append(kept.row(board, names, view, parts, folded))
         index = end if folded else index + 1
     return rows
 
 
-def _quiet_connections(resources: list[ResourceView]) -> set[str]:
+def _hidden_connections(resources: list[ResourceView]) -> set[str]:
     """Return the ids of healthy remote connections to hide when there are many. The node row shows their state."""
     connections = [view for view in resources if view.depth == 0 and view.agent == _CONNECTION]
     if len(connections) <= _CONNECTIONS_SHOWN:
@@ -114,13 +114,13 @@ def _quiet_connections(resources: list[ResourceView]) -> set[str]:
     return {view.id for view in connections if view.state == "Started" and not view.flags()}
 
 
-def _told(board: Board) -> set[str]:
+def _problem_resources(board: Board) -> set[str]:
     """Return the resources that a reported problem refers to, regardless of their state."""
     subjects = {problem.subject for problem in problems_of(board)}
     return {base_name(name) for name in (*subjects, *(held.resource for held in board.held if held.id in subjects))}
 
 
-def _wanted(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
+def _matches_filters(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
     """Return whether a resource matches the filters. `told` holds the problem resources if only those are shown."""
     if told is not None and not any(each.problem or base_name(each.id) in told for each in (view, *parts)):
         return False
@@ -158,7 +158,7 @@ def _row(board: Board, view: ResourceView, parts: tuple[ResourceView, ...], fold
     cells: list[Cell] = [(name, "bad" if view.problem else "head" if parts else "")]
     leaves = [part for part in parts if part.kind == "primitive"]
     for node in board.nodes:
-        cells.append(_summary(leaves, node.name) if parts else _place(view, node.name))
+        cells.append(_summary(leaves, node.name) if parts else _resource_cell(view, node.name))
     flags = view.flags()
     up = "mark" if any(each.unwatched for each in (view, *parts)) else "ok"
     state_word = "bad" if view.problem else up if view.nodes else "dim" if "disabled" in flags else "warn"
@@ -168,7 +168,7 @@ def _row(board: Board, view: ResourceView, parts: tuple[ResourceView, ...], fold
     return Row(view.key, tuple(cells), "resource", view.id, view.nodes[0] if len(view.nodes) == 1 else "")
 
 
-def _place(view: ResourceView, node: str) -> Cell:
+def _resource_cell(view: ResourceView, node: str) -> Cell:
     if node in view.left:
         return (_SHORT["Lost"], "bad")
     if node not in view.nodes:
@@ -182,19 +182,19 @@ def _place(view: ResourceView, node: str) -> Cell:
     if view.veiled:
         return ("run?", "mark")
     word = _SHORT.get(view.role, view.role)
-    if view.unwatched and view.role in _WELL:
+    if view.unwatched and view.role in _RUNNING_ROLES:
         return (f"{word}?", "mark")
     if not view.managed:
         return (word, "mark")
-    return (word, "ok" if view.role in _WELL else "warn")
+    return (word, "ok" if view.role in _RUNNING_ROLES else "warn")
 
 
 def _summary(leaves: list[ResourceView], node: str) -> Cell:
     here = [leaf for leaf in leaves if node in (*leaf.nodes, *leaf.left)]
     if not here:
         return ("·", "dim")
-    cells = [_place(leaf, node) for leaf in here]
-    well = [leaf for leaf in here if leaf.role in _WELL]
+    cells = [_resource_cell(leaf, node) for leaf in here]
+    well = [leaf for leaf in here if leaf.role in _RUNNING_ROLES]
     bad = [text for text, word in cells if word == "bad"]
     if bad or len(here) == 1:
         return (min(bad), "bad") if bad else cells[0]  # BLOCKED before FAILED before lost

@@ -9,32 +9,32 @@ from collections.abc import Awaitable, Callable
 
 from textual.app import SuspendNotSupported
 
-from hashell.authoring.draft.log import ROLLBACK, told
-from hashell.client.confirming import Waiting, keep, waiting
-from hashell.client.login import person
+from hashell.authoring.draft.log import ROLLBACK, redact_command
+from hashell.client.confirming import UnconfirmedChange, confirm_change, list_unconfirmed
+from hashell.client.login import describe_user
 from hashell.client.source import LiveSource
 from hashell.client.undo.change import Change
 from hashell.model.diagnostics import HashellError
-from hashell.model.meaning import Meaning
-from hashell.model.secrets import without_secrets
+from hashell.model.meaning import CommandTraits
+from hashell.model.secrets import redact_configuration
 from hashell.status.board.views import NodeView, ResourceView
 from hashell.tui import allowlist
-from hashell.tui.action import Action, check_possible, command_of
+from hashell.tui.action import Action, check_possible, shell_command_for
 from hashell.tui.base import MonitorBase
-from hashell.tui.consequences import Planned, foretold, planned_action, planned_command, planned_undo
-from hashell.tui.dialogs import Choose, Confirm, Foresee, TypeName
-from hashell.tui.operator import Operator
+from hashell.tui.consequences import PlannedChange, planned_action, planned_command, planned_undo, preview_change
+from hashell.tui.dialogs import Choose, Confirm, PreviewStream, TypeName
+from hashell.tui.operator import ChangeExecutor
 from hashell.tui.pages import Page
-from hashell.tui.questions import called, effect_of, known_of, question_of
-from hashell.tui.settling import LOOK_SECONDS, Tell
-from hashell.tui.shellcommand import invocation, meaning_of, words_of
+from hashell.tui.questions import change_label, command_warning, describe_rollback, prompt_for
+from hashell.tui.settling import POLL_SECONDS, ProgressCallback
+from hashell.tui.shellcommand import classify_command, invocation, split_command
 from hashell.tui.typeahead import OPENING
 from hashell.tui.view import ClusterView
-from hashell.tui.wayback import TOO_LATE, FromElsewhere, StillThere, WayBack
+from hashell.tui.wayback import TOO_LATE, FromElsewhere, PendingRollback, StillThere
 
 # The hashell command that opens an external editor.
 _EDITOR = "configure edit"
-_NOBODY_SAYS = "the confirmation got no reply: check whether the change is still in place"
+_NO_REPLY = "the confirmation got no reply: check whether the change is still in place"
 # Longer command output is shown on a page instead of in a notification.
 _TOAST_LINES = 4
 
@@ -58,7 +58,7 @@ class ClusterActions(MonitorBase):
 
     def ask(self, action: Action) -> None:
         """Ask the user to confirm an action, then run it."""
-        question, effect = question_of(action)
+        question, effect = prompt_for(action)
         if (cib := self.view.live.cib) is not None:
             try:
                 check_possible(action, cib)
@@ -70,11 +70,11 @@ class ClusterActions(MonitorBase):
             if yes:
                 self.run_worker(self._carry_out(action, question), group="change")
 
-        self.push_screen(Confirm(question, effect, self.foreseen(planned_action(action))), answered)
+        self.push_screen(Confirm(question, effect, self.preview_stream(planned_action(action))), answered)
 
-    def foreseen(self, planned: Planned) -> Foresee | None:
+    def preview_stream(self, planned: PlannedChange) -> PreviewStream | None:
         """Return a stream of previews of a change's effects, or None if no CIB is available."""
-        return None if self.view.shown.cib is None else _foretellings(planned, self.view)
+        return None if self.view.shown.cib is None else _stream_previews(planned, self.view)
 
     async def _carry_out(self, action: Action, question: str) -> None:
         view = self.view
@@ -82,26 +82,26 @@ class ClusterActions(MonitorBase):
         assert operator is not None
         feed = self.feeds[self.views.index(view)]
 
-        async def work(tell: Tell) -> bool:
+        async def work(tell: ProgressCallback) -> bool:
             reversible = await operator.carry_out(action, tell)
             await feed.catch_up()
             return reversible
 
         began = time.time()
-        reversible = await self._followed(str(action), work, planned_action(action))
+        reversible = await self._run_with_progress(str(action), work, planned_action(action))
         nodes = [node.name for node in view.shown.board.nodes]
-        view.note(command_of(action, nodes), began, failed=reversible is None)
+        view.note(shell_command_for(action, nodes), began, failed=reversible is None)
         if reversible is not None:
             self.notify(f"done: {question.rstrip('?')}" + ("  (z undoes it)" if reversible else ""))
 
-    async def _followed(
-        self, what: str, work: Callable[[Tell], Awaitable[bool]], planned: Planned | None = None
+    async def _run_with_progress(
+        self, what: str, work: Callable[[ProgressCallback], Awaitable[bool]], planned: PlannedChange | None = None
     ) -> bool | None:
         """Run `work` with progress in the header and return its result. On failure, show the error and return None.
 
         If the `planned` change may disconnect the user, automatic rollback is set up first.
         """
-        back: WayBack | None = None
+        back: PendingRollback | None = None
         state = what
 
         def tell(doing: str) -> None:
@@ -112,12 +112,12 @@ class ClusterActions(MonitorBase):
         tell("")
         try:
             if planned is not None:
-                back = await WayBack.of(planned, self.view.live.cib, self.view.watched.source)
+                back = await PendingRollback.of(planned, self.view.live.cib, self.view.watched.source)
             if back is not None:
                 self.push_screen(StillThere(back))
             return await work(tell)
         except HashellError as error:
-            self.tell_failure(str(error))
+            self.notify_failure(str(error))
             return None
         except asyncio.CancelledError:
             self._left.append(state)
@@ -129,15 +129,15 @@ class ClusterActions(MonitorBase):
                 self.busy = ""
             self.draw_header()
 
-    async def ask_about_way_back(self, source: LiveSource) -> None:
+    async def offer_pending_confirmations(self, source: LiveSource) -> None:
         """Offer to confirm each change that awaits automatic rollback, for a user who has reconnected."""
-        for change in await waiting(source.settings):
+        for change in await list_unconfirmed(source.settings):
 
-            async def confirm(change: Waiting) -> None:
-                stays = await keep(source.settings, change)
-                self.notify("kept" if stays else _NOBODY_SAYS if stays is None else TOO_LATE)
+            async def confirm(change: UnconfirmedChange) -> None:
+                stays = await confirm_change(source.settings, change)
+                self.notify("kept" if stays else _NO_REPLY if stays is None else TOO_LATE)
 
-            def answered(yes: bool | None, change: Waiting = change) -> None:
+            def answered(yes: bool | None, change: UnconfirmedChange = change) -> None:
                 if yes:
                     self.run_worker(confirm(change), group="change")
 
@@ -156,7 +156,7 @@ class ClusterActions(MonitorBase):
 
     async def _ask_and_run(self, command: str, view: ClusterView) -> None:
         try:
-            meant = await meaning_of(command)
+            meant = await classify_command(command)
         except HashellError as error:
             self.notify(str(error), severity="error", timeout=10)
             return
@@ -164,8 +164,8 @@ class ClusterActions(MonitorBase):
         is_free = meant.is_open if self.read_only else meant.tells
         if operator is None or not (is_free or self.may_change()):
             return
-        if self.restricted and not allowlist.allows(meant.name, words_of(command)):
-            self.warn(allowlist.refusal(f"'{told(command)}'"))
+        if self.restricted and not allowlist.allows(meant.name, split_command(command)):
+            self.warn(allowlist.refusal(f"'{redact_command(command)}'"))
             return
 
         def run() -> None:
@@ -174,35 +174,37 @@ class ClusterActions(MonitorBase):
         if meant.tells:
             run()
         elif meant.name == _EDITOR:
-            self._lend_terminal(command)
+            self._run_in_terminal(command)
         else:
-            question = f"Run `{told(command)}`?"
-            foresee = self.foreseen(planned_command(command, meant, view.live.ring))
+            question = f"Run `{redact_command(command)}`?"
+            foresee = self.preview_stream(planned_command(command, meant, view.live.ring))
             named = TypeName(question, meant.grave, meant.subject, foresee) if meant.grave else None
-            self.push_screen(named or Confirm(question, effect_of(meant), foresee), lambda yes: run() if yes else None)
+            self.push_screen(
+                named or Confirm(question, command_warning(meant), foresee), lambda yes: run() if yes else None
+            )
 
-    async def _run(self, command: str, meant: Meaning, view: ClusterView, operator: Operator) -> None:
-        shown, said, began = told(command), "", time.time()
+    async def _run(self, command: str, meant: CommandTraits, view: ClusterView, operator: ChangeExecutor) -> None:
+        shown, said, began = redact_command(command), "", time.time()
 
-        async def run(tell: Tell) -> bool:
+        async def run(tell: ProgressCallback) -> bool:
             nonlocal said
             said = await operator.run(command, None if meant.tells else tell)
             await self.feeds[self.views.index(view)].catch_up()
             return True
 
-        done = await self._followed(
+        done = await self._run_with_progress(
             shown, run, None if meant.tells else planned_command(command, meant, view.live.ring)
         )
         if not meant.tells:
             view.note(command, began, failed=not done)
         if done:
-            said = without_secrets(said)
+            said = redact_configuration(said)
             if said.count("\n") > _TOAST_LINES:
                 self.push_screen(Page(shown, said.splitlines()))
             else:
                 self.notify(said or f"done: {shown}", timeout=10)
 
-    def _lend_terminal(self, command: str) -> None:
+    def _run_in_terminal(self, command: str) -> None:
         """Suspend the monitor and give the terminal to a command that opens an editor and does its own prompting."""
         source = self.view.watched.source
         assert source is not None
@@ -217,21 +219,21 @@ class ClusterActions(MonitorBase):
             self.view.note(command, began, failed=failed)
             if failed:  # the board has already covered its output
                 self.warn("editing failed: run the command in a shell to see why, or press e to use a form")
-        self.feeds[self.current].look_again()
+        self.feeds[self.current].request_refresh()
 
     # -- resources ----------------------------------------------------------------------------------------------
 
     def _resource(self, top: bool = True) -> ResourceView | None:
         if not self.may_change():
             return None
-        found = self.resource_here()
+        found = self.selected_resource()
         if found is None:
             self.warn("select a resource first")
             return None
         return self.top_of(found) if top else found
 
     def _choose_node(self, question: str, nodes: list[NodeView], then: Callable[[str], None]) -> None:
-        here = self.node_here()
+        here = self.selected_node()
         ordered = sorted(nodes, key=lambda node: node is not here)
 
         def chosen(name: str | None) -> None:
@@ -281,37 +283,37 @@ class ClusterActions(MonitorBase):
     def _clear(self, resource: str) -> None:
         self.ask(Action("clear", resource))
 
-    def _plain(self, verb: str) -> None:
+    def _ask_resource_action(self, verb: str) -> None:
         if (resource := self._resource(top=False)) is not None:
             self.ask(Action(verb, resource.id.partition(":")[0]))
 
     def action_start(self) -> None:
         if not self._on_ticket("grant"):
-            self._plain("start")
+            self._ask_resource_action("start")
 
     def action_stop(self) -> None:
         if not self._on_ticket("revoke"):
-            self._plain("stop")
+            self._ask_resource_action("stop")
 
     def action_promote(self) -> None:
         """Promote the resource. If another node has the primary, move it instead: target-role cannot name a node."""
         if (whole := self._resource()) is None:
             return
-        node, board = self.node_here(), self.view.shown.board
+        node, board = self.selected_node(), self.view.shown.board
         primaries = board.primaries(whole.id)
         if primaries and node is not None and node.name not in primaries:
             self.ask(Action("move", whole.id, node.name))
         else:
-            self._plain("promote")
+            self._ask_resource_action("promote")
 
     def action_demote(self) -> None:
-        self._plain("demote")
+        self._ask_resource_action("demote")
 
     def action_cleanup(self) -> None:
-        self._plain("cleanup")
+        self._ask_resource_action("cleanup")
 
     def action_refresh(self) -> None:
-        self._plain("refresh")
+        self._ask_resource_action("refresh")
 
     def _on_ticket(self, verb: str) -> bool:
         """Ask to apply `verb` to the selected ticket. Return False if no ticket is selected."""
@@ -328,7 +330,7 @@ class ClusterActions(MonitorBase):
         if not self.may_change():
             return
         nodes = {n.name: n for n in self.view.shown.board.nodes}
-        here = self.node_here()
+        here = self.selected_node()
         if here is not None:
             then(here)
         else:
@@ -346,7 +348,7 @@ class ClusterActions(MonitorBase):
     def action_maintenance(self) -> None:
         if not self.may_change():
             return
-        node, resource, board = self.node_here(), self.resource_here(), self.view.shown.board
+        node, resource, board = self.selected_node(), self.selected_resource(), self.view.shown.board
         if board.maintenance:  # nothing can leave cluster-wide maintenance individually
             self._ask_maintenance("", on=False)
         elif resource is not None and node is None:
@@ -371,13 +373,13 @@ class ClusterActions(MonitorBase):
             self.warn(f"cannot fence guest node {node.name}: restart its resource {node.within} instead")
             return
         action = Action("fence", node.name, asked=time.time())
-        question, effect = question_of(action)
+        question, effect = prompt_for(action)
 
         def answered(yes: bool | None) -> None:
             if yes:
                 self.run_worker(self._carry_out(action, question), group="change")
 
-        foresee = self.foreseen(planned_action(action, self.view.live.ring))
+        foresee = self.preview_stream(planned_action(action, self.view.live.ring))
         self.push_screen(TypeName(question, effect, node.name, foresee), answered)
 
     # -- undo ---------------------------------------------------------------------------------------------------
@@ -400,27 +402,27 @@ class ClusterActions(MonitorBase):
             if yes:
                 self.run_worker(self._take_back(last), group="change")
 
-        effect, foresee = "\n".join(known_of(last, person())), self.foreseen(planned_undo(last))
-        self.push_screen(Confirm(f"Undo: {called(last)}?", effect, foresee), answered)
+        effect, foresee = "\n".join(describe_rollback(last, describe_user())), self.preview_stream(planned_undo(last))
+        self.push_screen(Confirm(f"Undo: {change_label(last)}?", effect, foresee), answered)
 
     async def _take_back(self, change: Change) -> None:
         view = self.view
         operator = view.watched.operator
         assert operator is not None
 
-        async def work(tell: Tell) -> bool:
+        async def work(tell: ProgressCallback) -> bool:
             await operator.take_back(change, tell)
             await self.feeds[self.views.index(view)].catch_up()
             return True
 
         began = time.time()
-        done = await self._followed(f"undoing {called(change)}", work, planned_undo(change))
+        done = await self._run_with_progress(f"undoing {change_label(change)}", work, planned_undo(change))
         view.note(ROLLBACK, began, failed=not done)
         if done:
-            self.notify(f"undone: {called(change)}")
+            self.notify(f"undone: {change_label(change)}")
 
 
-async def _foretellings(planned: Planned, view: ClusterView) -> Foresee:
+async def _stream_previews(planned: PlannedChange, view: ClusterView) -> PreviewStream:
     """Yield a description of the change's effects, and a new one whenever the CIB changes."""
     known: object = None
     while True:
@@ -428,7 +430,7 @@ async def _foretellings(planned: Planned, view: ClusterView) -> Foresee:
         if cib is not None and cib is not known:
             known = cib
             try:
-                yield await foretold(planned, cib, view.watched.source)
+                yield await preview_change(planned, cib, view.watched.source)
             except HashellError as error:
                 yield [f"cannot predict the effects: {error}"]
-        await asyncio.sleep(max(LOOK_SECONDS, 2 * (time.monotonic() - began)))
+        await asyncio.sleep(max(POLL_SECONDS, 2 * (time.monotonic() - began)))

@@ -12,11 +12,11 @@ from textual.binding import Binding
 from textual.screen import Screen
 from textual.widgets import Static
 
-from hashell.status.board.notices import count_of
+from hashell.status.board.notices import format_problem_count
 from hashell.status.board.views import Board
 from hashell.tui.feed import Feed
 from hashell.tui.grid import Cell, Grid, Row
-from hashell.tui.header import draft_words, footer_text, marks_of
+from hashell.tui.header import cluster_warnings, draft_label, footer_text
 from hashell.tui.keys import Command
 from hashell.tui.view import ClusterView
 
@@ -30,7 +30,7 @@ _COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "Problem")
 _PAUSE = 0.5
 
 
-def is_silent(view: ClusterView) -> bool:
+def is_unreachable(view: ClusterView) -> bool:
     """Return whether the cluster is currently unreachable."""
     return bool(view.trouble)
 
@@ -38,21 +38,21 @@ def is_silent(view: ClusterView) -> bool:
 def urgency(view: ClusterView) -> int:
     """Return a cluster's sort rank: 0 unreachable, 1 something is down, 2 other problems, 3 healthy."""
     problems = view.problems()
-    return 0 if is_silent(view) else 1 if any(problem.down for problem in problems) else 2 if problems else 3
+    return 0 if is_unreachable(view) else 1 if any(problem.down for problem in problems) else 2 if problems else 3
 
 
-def needs_somebody(view: ClusterView) -> bool:
+def needs_attention(view: ClusterView) -> bool:
     return urgency(view) < 3
 
 
 def state_of(view: ClusterView, age: float) -> Cell:
     """Return the table cell that summarizes a cluster's most serious condition."""
-    if is_silent(view):
+    if is_unreachable(view):
         if view.live.cib is not None:
             return f"STALE {age:.0f} s", "loud"
         return ("connecting", "mark") if view.trouble == "connecting" else ("NO ANSWER", "loud")
     count, notices = len(view.problems()), len(view.notices())
-    return (count_of(count, notices), "bad" if count else "mark") if count or notices else ("healthy", "ok")
+    return (format_problem_count(count, notices), "bad" if count else "mark") if count or notices else ("healthy", "ok")
 
 
 def names_of(views: Sequence[ClusterView]) -> list[str]:
@@ -78,9 +78,9 @@ def cluster_row(number: int, name: str, view: ClusterView, age: float) -> Row:
         return Row(str(number), ((name, "head"), state, *(("", ""),) * 4, (said, "warn")), "cluster")
     problems = view.findings()
     online, (runs, resources) = sum(node.state == "online" for node in board.nodes), board.served()
-    marks = "  ".join(piece.text for piece in marks_of(board))
+    marks = "  ".join(piece.text for piece in cluster_warnings(board))
     wrong = view.trouble or (problems[0].text if problems else marks)
-    wrong = "   ".join(filter(None, (draft_words(view), wrong)))
+    wrong = "   ".join(filter(None, (draft_label(view), wrong)))
     cells: tuple[Cell, ...] = (
         (name, "head"),
         state,
@@ -129,8 +129,8 @@ class ClusterList(Screen[int | None]):
         known = zip(names_of(self._views), self._views, self._feeds, strict=True)
         rows = [cluster_row(number, name, view, feed.age) for number, (name, view, feed) in enumerate(known)]
         self.query_one(Grid).show(rows)
-        silent = sum(map(is_silent, self._views))
-        ill = sum(bool(view.problems()) and not is_silent(view) for view in self._views)
+        silent = sum(map(is_unreachable, self._views))
+        ill = sum(bool(view.problems()) and not is_unreachable(view) for view in self._views)
         line = Text(
             "1 cluster" if len(self._views) == 1 else f"{len(self._views)} clusters",
             Style(bold=True),
@@ -153,7 +153,7 @@ class ClusterList(Screen[int | None]):
     def action_next_problem(self) -> None:
         grid = self.query_one(Grid)
         order = [*range(grid.cursor + 1, len(self._views)), *range(grid.cursor + 1)]
-        found = next((number for number in order if needs_somebody(self._views[number])), None)
+        found = next((number for number in order if needs_attention(self._views[number])), None)
         if found is None:
             self.notify("all clusters are healthy")
         else:

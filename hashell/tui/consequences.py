@@ -10,98 +10,98 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.client.source import Source
-from hashell.client.tickets import put_ticket, written_by
+from hashell.client.tickets import put_ticket, ticket_attributes
 from hashell.client.undo.change import Change
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import end_node_attribute
+from hashell.grammar.edit.nodes import clear_node_attribute
 from hashell.grammar.edit.values import set_parameter
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
-from hashell.model.coverage.takeover import running
+from hashell.model.coverage.takeover import running_histories
 from hashell.model.ids import base_name
-from hashell.model.meaning import Meaning
+from hashell.model.meaning import CommandTraits
 from hashell.status.board.build import build_board
-from hashell.status.ring.lease import silent_now
+from hashell.status.ring.lease import read_expired_leases
 from hashell.status.ring.view import RingView
-from hashell.status.simulation.effects import effects, listed, unmoved
+from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.forgiven import without_failures
-from hashell.status.simulation.leaving import bared_by_stop, unseen
+from hashell.status.simulation.leaving import describe_partition_risk, fencing_warnings_for_stop
 from hashell.status.simulation.record import as_if_down, as_if_up
 from hashell.status.simulation.survive import Survival
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
-from hashell.tui.action import Action, edit_of, without_change
-from hashell.tui.shellcommand import rehearse
-from hashell.tui.wayin import Leaves, cut_by
+from hashell.tui.action import Action, cib_edit_for, rollback_edit
+from hashell.tui.shellcommand import dry_run_command
+from hashell.tui.wayin import CibPrediction, predict_lockout
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
 # Effects implied by the action itself, which the preview omits. Promote is absent because it names no node.
-_SAID = {"stop": ("Stop",), "move": ("Move", "Migrate"), "demote": ("Demote",)}
+_IMPLIED_EFFECTS = {"stop": ("Stop",), "move": ("Move", "Migrate"), "demote": ("Demote",)}
 # Actions that are expected to change something. If nothing would change, the preview explains why.
-_WISHES = ("start", "stop", "move", "promote", "demote")
+_EXPECTED_TO_CHANGE = ("start", "stop", "move", "promote", "demote")
 
 Silent = Collection[int]  # ids of lost nodes whose traffic is known to be blocked
 
 
 @dataclass(frozen=True)
-class Planned:
+class PlannedChange:
     """A change awaiting confirmation. `tells` describes its effects, and `leaves` computes the resulting CIB.
 
     `returns` is true if it only edits the configuration, so that it can be rolled back automatically.
     """
 
     tells: Callable[[_Element, Silent], list[str]]
-    leaves: Leaves
+    leaves: CibPrediction
     returns: bool
 
 
-def planned_action(action: Action, ring: RingView | None = None) -> Planned:
+def planned_action(action: Action, ring: RingView | None = None) -> PlannedChange:
     """Return the planned change for a key action. A move has no rollback, because its constraint is temporary."""
-    returns = edit_of(action) is not None and action.verb != "move"
-    return Planned(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
+    returns = cib_edit_for(action) is not None and action.verb != "move"
+    return PlannedChange(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
 
 
-def planned_command(command: str, meant: Meaning, ring: RingView | None = None) -> Planned:
+def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
     """Return the planned change for a hashell command. `ring` supplies the quorum votes."""
     returns = meant.edits or meant.name == "resource ban"
     tells = partial(forecast_command, command, meant, ring=ring)
-    return Planned(tells, partial(after_command, command, meant, ring=ring), returns)
+    return PlannedChange(tells, partial(after_command, command, meant, ring=ring), returns)
 
 
-def planned_undo(change: Change) -> Planned:
+def planned_undo(change: Change) -> PlannedChange:
     """Return the planned change for rolling back `change`."""
-    return Planned(partial(forecast_undo, change), lambda cib: _edited(cib, without_change(change)), True)
+    return PlannedChange(partial(forecast_undo, change), lambda cib: _edit_copy(cib, rollback_edit(change)), True)
 
 
 def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView | None = None) -> list[str]:
     """Describe an action's effects in at least one short sentence. Raises HashellError if the simulation fails."""
     subject = "" if action.verb in ("standby", "fence", "ticket") else action.subject
     wanted = after_action(action, cib, ring)
-    said = effects(cib, wanted, subject, _SAID.get(action.verb, ()), silent)
-    if action.verb == "fence" and (unknown := unseen(cib, [action.subject])):
+    said = effects(cib, wanted, subject, _IMPLIED_EFFECTS.get(action.verb, ()), silent)
+    if action.verb == "fence" and (unknown := describe_partition_risk(cib, [action.subject])):
         return [unknown, *said]
-    if not said and action.verb in _WISHES and not effects(cib, wanted, silent=silent):
+    if not said and action.verb in _EXPECTED_TO_CHANGE and not effects(cib, wanted, silent=silent):
         asked = action.argument if action.verb == "move" else ""
         return [f"nothing would change: {explain_resource(wanted, subject, asked, silent=silent).in_short()}"]
     if action.verb == "standby" and action.argument == "on":
-        said += _staying(cib, action.subject)
+        said += _describe_stuck_resources(cib, action.subject)
     if action.verb == "cleanup":
-        said = _if_repaired(said)
-    return said or (["nothing else changes"] if action.verb in _SAID else unmoved(cib))
+        said = _qualify_cleanup_effects(said)
+    return said or (["nothing else changes"] if action.verb in _IMPLIED_EFFECTS else describe_no_effects(cib))
 
 
-def _if_repaired(said: list[str]) -> list[str]:
+def _qualify_cleanup_effects(said: list[str]) -> list[str]:
     """Qualify the predicted effects of a cleanup: they hold only if the cause of the failure is gone."""
     return [f"if the cause is gone: {'; '.join(said)}"] if said else []
 
 
-def _staying(cib: _Element, node: str) -> list[str]:
+def _describe_stuck_resources(cib: _Element, node: str) -> list[str]:
     """Return a note on unmanaged resources, such as after a failed stop, that stay on a node in standby."""
     views = build_board(cib).resources
     stays = [view.id for view in views if view.kind == "primitive" and node in view.nodes and not view.managed]
-    return [f"{listed(stays)} will not leave it"] if stays else []
+    return [f"{format_name_list(stays)} will not leave it"] if stays else []
 
 
 def after_action(action: Action, cib: _Element, ring: RingView | None = None) -> _Element:
@@ -111,17 +111,17 @@ def after_action(action: Action, cib: _Element, ring: RingView | None = None) ->
             return _without_nodes(cib, [action.subject], ring, killed=True)
         case "ticket":
             wanted = deepcopy(cib)
-            put_ticket(wanted, action.subject, written_by(action.argument, time.time()))
+            put_ticket(wanted, action.subject, ticket_attributes(action.argument, time.time()))
             return wanted
         case "cleanup":
             return without_failures(cib, action.subject)
-    return _edited(cib, edit_of(action))
+    return _edit_copy(cib, cib_edit_for(action))
 
 
-async def foretold(planned: Planned, cib: _Element, source: Source | None) -> list[str]:
+async def preview_change(planned: PlannedChange, cib: _Element, source: Source | None) -> list[str]:
     """Describe a change's effects, including any loss of the user's own connection. Raises HashellError."""
-    said = await asyncio.to_thread(planned.tells, cib, await silent_now(source, cib))
-    cut = await cut_by(planned.leaves, cib, source)
+    said = await asyncio.to_thread(planned.tells, cib, await read_expired_leases(source, cib))
+    cut = await predict_lockout(planned.leaves, cib, source)
     if cut is None:
         return said
     back = (
@@ -134,16 +134,16 @@ async def foretold(planned: Planned, cib: _Element, source: Source | None) -> li
 
 def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[str]:
     """Describe the effects of a rollback, assuming that resources which failed before the change fail again."""
-    wanted = _edited(cib, without_change(change))
+    wanted = _edit_copy(cib, rollback_edit(change))
     failed = [failure.partition(":")[0] for failure in change.failed]
     for name in failed:
-        wanted = _edited(wanted, edit_of(Action("stop", name)))
-    said = effects(cib, wanted, silent=silent) or unmoved(cib)
-    return [f"if {listed(failed)} cannot run again: {'; '.join(said)}"] if failed else said
+        wanted = _edit_copy(wanted, cib_edit_for(Action("stop", name)))
+    said = effects(cib, wanted, silent=silent) or describe_no_effects(cib)
+    return [f"if {format_name_list(failed)} cannot run again: {'; '.join(said)}"] if failed else said
 
 
 def forecast_command(
-    command: str, meant: Meaning, cib: _Element, silent: Silent = (), ring: RingView | None = None
+    command: str, meant: CommandTraits, cib: _Element, silent: Silent = (), ring: RingView | None = None
 ) -> list[str]:
     """Describe the effects of a hashell command. Only CIB-only commands get a dry run. Raises HashellError."""
     match meant.name, meant.arguments:
@@ -151,27 +151,33 @@ def forecast_command(
             return ["all nodes stop, and every service with them"]
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
             without = _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
-            said = [unseen(cib, nodes), *_bared_without(without, nodes), *effects(cib, without, silent=silent)]
-            return [*filter(None, said)] or unmoved(cib)
-        case "node clearstate", (node,) if unknown := unseen(cib, [node], "its services may run twice"):
+            said = [
+                describe_partition_risk(cib, nodes),
+                *_unfenceable_warnings(without, nodes),
+                *effects(cib, without, silent=silent),
+            ]
+            return [*filter(None, said)] or describe_no_effects(cib)
+        case "node clearstate", (node,) if unknown := describe_partition_risk(
+            cib, [node], "its services may run twice"
+        ):
             return [unknown]
         case "site ticket", (verb, ticket) if verb in ("grant", "revoke", "standby", "activate"):
             return forecast(Action("ticket", ticket, verb), cib, silent)
         case "resource refresh", _:
             return ["the cluster probes the resources, and starts any that should be running"]
         case "cluster start", nodes if not _has_options(nodes):
-            return effects(cib, as_if_up(cib, nodes)[0], silent=silent) or unmoved(cib)
+            return effects(cib, as_if_up(cib, nodes)[0], silent=silent) or describe_no_effects(cib)
     after = after_command(command, meant, cib)
     if after is None:
         about = [f"the command will {meant.summary}"] if meant.summary else []
         return [*about, "its effects on services cannot be simulated"]
     said = effects(cib, after, silent=silent)
     if meant.name == "resource cleanup":
-        said = _if_repaired(said)
-    return said or unmoved(cib)
+        said = _qualify_cleanup_effects(said)
+    return said or describe_no_effects(cib)
 
 
-def after_command(command: str, meant: Meaning, cib: _Element, ring: RingView | None = None) -> _Element | None:
+def after_command(command: str, meant: CommandTraits, cib: _Element, ring: RingView | None = None) -> _Element | None:
     """Return the CIB after a command, or None if it may have effects outside the CIB. Raises HashellError."""
     match meant.name, meant.arguments:
         case "node clearstate", (node,):
@@ -182,7 +188,7 @@ def after_command(command: str, meant: Meaning, cib: _Element, ring: RingView | 
             return after_action(Action(meant.name.split()[1], name, node), cib)
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
             return _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
-    return asyncio.run(rehearse(command, cib)) if meant.edits else None
+    return asyncio.run(dry_run_command(command, cib)) if meant.edits else None
 
 
 def _has_options(words: Sequence[str]) -> bool:
@@ -200,35 +206,37 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
     away = [name for name in names if name not in members and name not in voters]
     wanted = as_if_down(cib, away) if away else deepcopy(cib)
     for name in working:
-        wanted = _edited(wanted, edit_of(Action("standby", name, "on")))
+        wanted = _edit_copy(wanted, cib_edit_for(Action("standby", name, "on")))
         if killed:  # maintenance mode no longer holds resources on a dead node
-            wanted = _edited(wanted, partial(end_node_attribute, name=name, attribute="maintenance"))
+            wanted = _edit_copy(wanted, partial(clear_node_attribute, name=name, attribute="maintenance"))
     if killed:
-        wanted = _edited(wanted, partial(_hold, names=working))
+        wanted = _edit_copy(wanted, partial(_disable_migration, names=working))
     if (working or voters) and not Survival(cib, 0, host_now(), ring).has_quorum_without(names):
         wanted.set("have-quorum", "0")
     return wanted
 
 
-def _bared_without(cib: _Element, names: Sequence[str]) -> list[str]:
+def _unfenceable_warnings(cib: _Element, names: Sequence[str]) -> list[str]:
     """Return warnings for nodes that become unfenceable. Simulated standby misses this: standby nodes still fence."""
-    return [warning.message for warning in bared_by_stop(cib, [name for name in names if name in _members(cib)])]
+    return [
+        warning.message for warning in fencing_warnings_for_stop(cib, [name for name in names if name in _members(cib)])
+    ]
 
 
 def _members(cib: _Element) -> set[str]:
     return {state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state)}
 
 
-def _hold(cib: Cib, names: Collection[str]) -> None:
+def _disable_migration(cib: Cib, names: Collection[str]) -> None:
     """Disable live migration for all resources running on these nodes."""
     states = [state for state in cib.root.iterfind("status/node_state") if state.get("uname") in names]
     if cib.configuration.find(".//nvpair[@name='allow-migrate']") is not None:
-        for name in {base_name(each.get("id", "")): None for state in states for each in running(state)}:
+        for name in {base_name(each.get("id", "")): None for state in states for each in running_histories(state)}:
             if cib.find(name) is not None:
                 set_parameter(cib, name, "allow-migrate", "false", tag="meta_attributes")
 
 
-def _edited(cib: _Element, edit: Callable[[Cib], object] | None) -> _Element:
+def _edit_copy(cib: _Element, edit: Callable[[Cib], object] | None) -> _Element:
     copy = Cib(deepcopy(cib))
     if edit is not None:
         edit(copy)

@@ -13,10 +13,10 @@ from textual.widgets import Button, Input, Label, OptionList
 from textual.widgets.option_list import Option
 
 from hashell.tui.keyline import KeyLine
-from hashell.tui.typeahead import Asking
+from hashell.tui.typeahead import ConfirmationMixin
 
 # CSS template for dialogs; {name} is the class name.
-BOX = """
+DIALOG_CSS = """
 {name} {{ align: center middle; }}
 {name} > Vertical {{
     width: auto; max-width: 90%; height: auto; max-height: 90%;
@@ -34,14 +34,14 @@ BOX = """
 """
 
 # Yields a change's predicted effects, and again whenever the cluster changes.
-Foresee = AsyncIterator[list[str]]
+PreviewStream = AsyncIterator[list[str]]
 _CHANGED = "The cluster has changed meanwhile. Now:\n"
 
 
-class Question(Asking, ModalScreen[bool]):
+class Question(ConfirmationMixin, ModalScreen[bool]):
     """Base class of confirmation dialogs. The user can answer before the predicted effects have been filled in."""
 
-    def __init__(self, question: str, effect: str, foresee: Foresee | None) -> None:
+    def __init__(self, question: str, effect: str, foresee: PreviewStream | None) -> None:
         super().__init__()
         self._question, self._effect, self._foresee = question, effect, foresee
 
@@ -56,7 +56,7 @@ class Question(Asking, ModalScreen[bool]):
         if self._foresee is not None:
             self.run_worker(self._fill_in(self._foresee))
 
-    async def _fill_in(self, foresee: Foresee) -> None:
+    async def _fill_in(self, foresee: PreviewStream) -> None:
         known: list[str] | None = None
         news = ""
         async for sentences in foresee:
@@ -69,11 +69,11 @@ class Question(Asking, ModalScreen[bool]):
 class Confirm(Question):
     """A yes/no dialog. `effect` is a one-line note, such as how long the change lasts."""
 
-    DEFAULT_CSS = BOX.format(name="Confirm")
+    DEFAULT_CSS = DIALOG_CSS.format(name="Confirm")
     AUTO_FOCUS = "#no"
     BINDINGS = [Binding("y", "answer(True)", "Yes"), Binding("n,escape", "answer(False)", "No")]
 
-    def __init__(self, question: str, effect: str = "", foresee: Foresee | None = None) -> None:
+    def __init__(self, question: str, effect: str = "", foresee: PreviewStream | None = None) -> None:
         super().__init__(question, effect, foresee)
 
     def compose(self) -> ComposeResult:
@@ -93,10 +93,10 @@ class Confirm(Question):
 class TypeName(Question):
     """A confirmation dialog for irreversible actions, in which the user must type the target's name."""
 
-    DEFAULT_CSS = BOX.format(name="TypeName")
+    DEFAULT_CSS = DIALOG_CSS.format(name="TypeName")
     BINDINGS = [Binding("escape", "cancel", "Cancel")]
 
-    def __init__(self, question: str, effect: str, name: str, foresee: Foresee | None = None) -> None:
+    def __init__(self, question: str, effect: str, name: str, foresee: PreviewStream | None = None) -> None:
         super().__init__(question, effect, foresee)
         self._wanted = name
 
@@ -119,7 +119,7 @@ class TypeName(Question):
 class Choose(ModalScreen[str]):
     """A selection dialog in which typing jumps to the first match. Its result is '' if cancelled."""
 
-    DEFAULT_CSS = BOX.format(name="Choose")
+    DEFAULT_CSS = DIALOG_CSS.format(name="Choose")
     BINDINGS = [Binding("escape", "cancel", "Cancel")]
 
     def __init__(self, question: str, options: list[tuple[str, str]]) -> None:

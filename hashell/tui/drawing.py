@@ -10,13 +10,13 @@ from contextlib import suppress
 from textual import events, on
 from textual.widgets import Static
 
-from hashell.authoring.draft.kept import Kept
+from hashell.authoring.draft.kept import DraftStore
 from hashell.client.connection import Connection
 from hashell.client.source import Source
 from hashell.model.diagnostics import HashellError
 from hashell.tui.allowlist import refusal
 from hashell.tui.dialogs import Confirm
-from hashell.tui.studio.desk import Desk, StillConnection
+from hashell.tui.studio.desk import DraftWorker, StaticConnection
 from hashell.tui.studio.screen import Studio
 from hashell.tui.view import ClusterView
 from hashell.tui.viewactions import ViewActions
@@ -24,19 +24,19 @@ from hashell.tui.viewactions import ViewActions
 _NO_FENCING = "NO FENCING"
 
 
-class DrawingActions(ViewActions):
+class EditorActions(ViewActions):
     """Key handlers that open the configuration editor. Each cluster has one draft, kept until it is committed."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._desks: dict[ClusterView, Desk] = {}
+        self._desks: dict[ClusterView, DraftWorker] = {}
         self._looked: set[ClusterView] = set()  # clusters already checked for a saved draft
 
     def on_mount(self) -> None:
         with suppress(NotImplementedError, RuntimeError, ValueError):  # signal handlers may be unavailable
-            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._end_alone)
+            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._exit_on_hangup)
 
-    def _end_alone(self) -> None:
+    def _exit_on_hangup(self) -> None:
         """Save all drafts and exit after a terminal hangup, such as a dropped SSH session."""
         for desk in self._desks.values():
             desk.close()
@@ -50,7 +50,7 @@ class DrawingActions(ViewActions):
         self._looked.add(view)
 
         async def look() -> None:
-            waiting = await asyncio.to_thread(Kept(source).waiting, cib)
+            waiting = await asyncio.to_thread(DraftStore(source).waiting, cib)
             if view not in self._desks:
                 view.drafted = waiting
                 self.draw()
@@ -99,30 +99,30 @@ class DrawingActions(ViewActions):
         if 0 <= start <= event.x < start + len(_NO_FENCING):
             self.action_fencing()
 
-    def desk_of(self, view: ClusterView) -> Desk | None:
+    def desk_of(self, view: ClusterView) -> DraftWorker | None:
         """Return the worker that holds a cluster's draft, or None if the editor has not been opened."""
         return self._desks.get(view)
 
     def _open(self, begin: str, about: str = "") -> None:
         """Open the editor on the object `about` (default: the board's selection) and run the action `begin`."""
         view, source = self.view, self.view.watched.source
-        shown, wanted = view.shown.cib, (about,) if about else self._names_here()
+        shown, wanted = view.shown.cib, (about,) if about else self._selected_names()
         if self.can_configure and source is not None:
             desk = self._desks.get(view)
             if desk is None:
-                desk = self._desks[view] = Desk(lambda: _connection(view, source), lasting=True)
+                desk = self._desks[view] = DraftWorker(lambda: _connection(view, source), lasting=True)
             self.push_screen(Studio(desk, view, wanted=wanted, begin=begin), lambda _: self.draw())
         elif shown is not None:
-            still = Desk(lambda: StillConnection(shown))
+            still = DraftWorker(lambda: StaticConnection(shown))
             can_save = not (self.read_only or self.restricted)
             studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
             self.warn("no cluster data yet")
 
-    def _names_here(self) -> tuple[str, ...]:
+    def _selected_names(self) -> tuple[str, ...]:
         """Return the ids under the cursor: the row's resource or constraint, and the column's node."""
-        row, node = self.under_cursor(), self.node_here()
+        row, node = self.under_cursor(), self.selected_node()
         about = row.subject.partition(":")[0] if row is not None else ""
         return tuple(filter(None, (about, node.name if node is not None else "")))
 
@@ -136,13 +136,13 @@ class DrawingActions(ViewActions):
 
         def answered(yes: bool | None) -> None:
             if yes:
-                self.run_worker(self._keep_drafts(leave))
+                self.run_worker(self._save_drafts_and_exit(leave))
 
         what = "1 object is" if count == 1 else f"{count} objects are"
         effect = f"{what} changed and not committed. The draft is saved for next time (0 opens it)."
         self.push_screen(Confirm("Quit without committing?", effect), answered)
 
-    async def _keep_drafts(self, leave: Callable[[], Awaitable[None]]) -> None:
+    async def _save_drafts_and_exit(self, leave: Callable[[], Awaitable[None]]) -> None:
         """Save all drafts and exit. Stay open if one cannot be saved."""
         try:
             for desk in self._desks.values():

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Protocol
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.fenced import LATELY
+from hashell.status.board.fenced import RECENT_FENCING_SECONDS
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.board.starting import GRACE
 
@@ -18,7 +18,7 @@ COALESCE_SECONDS = 0.25
 RETRY_SECONDS = 1.0
 # Interval and timeout of the liveness check, in seconds.
 PULSE_SECONDS = 0.5
-PATIENCE_SECONDS = 1.0
+REPLY_TIMEOUT_SECONDS = 1.0
 # Reconnect after this many seconds without a reply.
 SILENCE_SECONDS = 5.0
 # Longest wait for a snapshot that reflects the user's action.
@@ -27,7 +27,7 @@ CATCH_UP_SECONDS = 5.0
 REST = 2.0
 
 
-class ShotSource(Protocol):
+class SnapshotSource(Protocol):
     """A source of snapshots: one connection to a cluster or a file."""
 
     async def snapshot(self) -> Snapshot: ...
@@ -43,7 +43,7 @@ class ShotSource(Protocol):
     async def close(self) -> None: ...
 
 
-async def first_end(*parts: Coroutine[None, None, str]) -> str:
+async def run_until_first_done(*parts: Coroutine[None, None, str]) -> str:
     """Run coroutines until the first finishes, cancel the rest, and return its result or raise its exception."""
     tasks = [asyncio.ensure_future(part) for part in parts]
     try:
@@ -55,12 +55,12 @@ async def first_end(*parts: Coroutine[None, None, str]) -> str:
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
-def _true_for(shot: Snapshot) -> float | None:
+def _seconds_until_expiry(shot: Snapshot) -> float | None:
     """Return the seconds after which a snapshot expires even without a CIB change, or None for never.
 
     An overdue start becomes a problem, and a fencing event is reported only for a few minutes.
     """
-    ends = [event.when + LATELY - shot.when for event in shot.board.fenced]
+    ends = [event.when + RECENT_FENCING_SECONDS - shot.when for event in shot.board.fenced]
     ends = [left for left in ends if left > 0]
     if any(view.coming for view in shot.board.resources):
         ends.append(GRACE)
@@ -76,29 +76,29 @@ class Feed:
 
     def __init__(
         self,
-        connect: Callable[[], Awaitable[ShotSource]],
+        connect: Callable[[], Awaitable[SnapshotSource]],
         on_shot: Callable[[Snapshot], None],
         on_state: Callable[[str], None],
-        better: Callable[[], Awaitable[ShotSource]] | None = None,
+        better: Callable[[], Awaitable[SnapshotSource]] | None = None,
     ) -> None:
         self._connect = connect
         self._on_shot = on_shot
         self._on_state = on_state
         self._better = better
-        self._next: ShotSource | None = None
+        self._next: SnapshotSource | None = None
         self._asked = self._told = 0  # catch_up requests made and served
         self._came = asyncio.Event()
         self._changed = asyncio.Event()
         self._last_good = 0.0
         self._frozen = False
-        self.source: ShotSource | None = None
+        self.source: SnapshotSource | None = None
 
     @property
     def age(self) -> float:
         """Seconds since the displayed data was last known to be current."""
         return time.monotonic() - self._last_good if self._last_good else 0.0
 
-    def look_again(self) -> None:
+    def request_refresh(self) -> None:
         """Request a new snapshot."""
         self._changed.set()
 
@@ -129,20 +129,20 @@ class Feed:
             if self._next is None:
                 self._on_state(reason or "the connection to the cluster was lost")
             with contextlib.suppress(HashellError, OSError, TimeoutError):
-                async with asyncio.timeout(PATIENCE_SECONDS):
+                async with asyncio.timeout(REPLY_TIMEOUT_SECONDS):
                     await source.close()
             if self._next is None:
                 await asyncio.sleep(RETRY_SECONDS)
 
-    async def _follow(self, source: ShotSource) -> str:
+    async def _follow(self, source: SnapshotSource) -> str:
         """Read from a source until it is lost or replaced, and return the reason for a loss."""
         self._frozen = False
         self._changed.clear()
         source.on_change(self._changed.set)
         self.source = source
         try:
-            return await first_end(
-                source.wait_lost(), self._read(source), self._feel_pulse(source), self._look_for_better()
+            return await run_until_first_done(
+                source.wait_lost(), self._read(source), self._check_liveness(source), self._wait_for_better_source()
             )
         except HashellError as error:
             return str(error)
@@ -153,14 +153,14 @@ class Feed:
         finally:
             self.source = None
 
-    async def _look_for_better(self) -> str:
+    async def _wait_for_better_source(self) -> str:
         if self._better is None:
             await asyncio.Event().wait()
         else:
             self._next = await self._better()
         return ""
 
-    async def _read(self, source: ShotSource) -> str:
+    async def _read(self, source: SnapshotSource) -> str:
         self._changed.set()
         first = True
         later: asyncio.TimerHandle | None = None
@@ -171,7 +171,7 @@ class Feed:
             shot = await source.snapshot()
             self._last_good = time.monotonic()
             self._on_shot(shot)
-            if (pause := _true_for(shot)) is not None:
+            if (pause := _seconds_until_expiry(shot)) is not None:
                 if later is not None:
                     later.cancel()
                 later = asyncio.get_running_loop().call_later(pause, self._changed.set)
@@ -182,11 +182,11 @@ class Feed:
                 self._on_state("")
             await asyncio.sleep(max(COALESCE_SECONDS, (time.process_time() - began) * REST))
 
-    async def _feel_pulse(self, source: ShotSource) -> str:
+    async def _check_liveness(self, source: SnapshotSource) -> str:
         heard = time.monotonic()
         while time.monotonic() - heard < SILENCE_SECONDS:
             try:
-                async with asyncio.timeout(PATIENCE_SECONDS):
+                async with asyncio.timeout(REPLY_TIMEOUT_SECONDS):
                     await source.alive()
                 heard = time.monotonic()
                 if self._last_good:

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from hashell.authoring.draft.log import Done
+from hashell.authoring.draft.log import LoggedCommand
 from hashell.model.diagnostics import HashellError
 from hashell.tui.clusterlist import ClusterList
-from hashell.tui.drawing import DrawingActions
+from hashell.tui.drawing import EditorActions
 from hashell.tui.finding.findbox import FindBox
-from hashell.tui.finding.shellwords import ShellWords
-from hashell.tui.finding.things import actions, of_the_board, of_the_draft
+from hashell.tui.finding.shellwords import CommandCompletions
+from hashell.tui.finding.things import action_items, board_items, draft_items
 from hashell.tui.pages import Page
 from hashell.tui.past.pastview import PastView
 from hashell.tui.studio.picklist import Item
 from hashell.tui.studio.screen import Studio
 
 
-class GoingActions(DrawingActions):
+class NavigationActions(EditorActions):
     """Key handlers that switch between screens."""
 
     def action_history(self) -> None:
@@ -35,11 +35,11 @@ class GoingActions(DrawingActions):
         self.grid().focus()
 
     def action_log(self) -> None:
-        self.run_worker(self._tell_log(), group="log", exclusive=True)
+        self.run_worker(self._show_command_log(), group="log", exclusive=True)
 
-    async def _tell_log(self) -> None:
+    async def _show_command_log(self) -> None:
         """Show this session's changes to the cluster and its draft as shell commands."""
-        view, drafted = self.view, tuple[Done, ...]()
+        view, drafted = self.view, tuple[LoggedCommand, ...]()
         if (desk := self.desk_of(view)) is not None:
             drafted = await desk.do(lambda draft: draft.done)
         try:
@@ -58,24 +58,26 @@ class GoingActions(DrawingActions):
         things: list[Item] = []
         if studio is not None:
             entries = studio.desk.picture.entries
-            things = of_the_draft(entries, map(studio.title_of, entries))
+            things = draft_items(entries, map(studio.title_of, entries))
         else:
-            things = of_the_board(view.shown.board, view.shown.cib)
+            things = board_items(view.shown.board, view.shown.cib)
         clusters = [
             (f"cluster {number}", one.live.board.cluster_name or one.watched.name, "another cluster")
             for number, one in enumerate(self.views)
             if one is not view
         ]
         able = self.can_change if studio is None else studio.can_edit
-        words = ShellWords(
+        words = CommandCompletions(
             view.watched.source if view.watched.operator is not None else None, restricted=self.restricted
         )
-        self.push_screen(FindBox([*actions(studio is not None, able), *things, *clusters], words), self._found)
+        self.push_screen(
+            FindBox([*action_items(studio is not None, able), *things, *clusters], words), self._open_search_result
+        )
 
     def _studio(self) -> Studio | None:
         return self.screen if isinstance(self.screen, Studio) else None
 
-    def _found(self, value: str | None) -> None:
+    def _open_search_result(self, value: str | None) -> None:
         """Go to the object, or run the action, that was selected in the find box."""
         what, _, about = (value or "").partition(" ")
         studio = self._studio()

@@ -139,7 +139,7 @@ class Grid(ScrollView, can_focus=True):
     # -- drawing ------------------------------------------------------------------------------------------------
 
     @property
-    def _pinned(self) -> int:
+    def _pinned_width(self) -> int:
         """The width of the pinned first column, including padding."""
         return self._first + 3 if self._widths else 0
 
@@ -153,7 +153,7 @@ class Grid(ScrollView, can_focus=True):
     def render_line(self, y: int) -> Strip:
         width = self.size.width
         if y == 0:
-            return self._marked(self._strip([(name, "head") for name in self.columns], width, head=True))
+            return self._add_overflow_counts(self._strip([(name, "head") for name in self.columns], width, head=True))
         index = int(self.scroll_offset.y) + y - 1
         if index < len(self.rows):
             return self._strip(list(self.rows[index].cells), width, current=index == self.cursor)
@@ -163,7 +163,7 @@ class Grid(ScrollView, can_focus=True):
             return said.adjust_cell_length(width, self._style(""))
         return Strip.blank(width, self._style(""))
 
-    def _marked(self, head: Strip) -> Strip:
+    def _add_overflow_counts(self, head: Strip) -> Strip:
         """Return the header line with the counts of off-screen rows and columns at its right end."""
         if not (hidden := self.hidden()):
             return head
@@ -175,7 +175,7 @@ class Grid(ScrollView, can_focus=True):
     def hidden(self) -> str:
         """Return the counts of columns and rows that are not fully visible, as `◂ 2  5 ▸  ▴ 1  7 ▾`."""
         seen = self.scrollable_content_region
-        room = seen.width - self._pinned
+        room = seen.width - self._pinned_width
         left, edge = int(self.scroll_offset.x), 0
         before = after = 0
         for size in self._widths[1:]:
@@ -214,13 +214,13 @@ class Grid(ScrollView, can_focus=True):
             gap = "  " if index < len(self._widths) - 1 else ""
             segments.append(
                 Segment(
-                    f"{'' if index else ' '}{set_cell_size(text if index else _shortened(text, size), size)}{gap}",
+                    f"{'' if index else ' '}{set_cell_size(text if index else _elide_middle(text, size), size)}{gap}",
                     style,
                 )
             )
         first, rest = Strip(segments[:1]), Strip(segments[1:])
         left = int(self.scroll_offset.x)
-        shown = _cut(rest, left, left + max(width - self._pinned, 0))
+        shown = _crop_with_ellipsis(rest, left, left + max(width - self._pinned_width, 0))
         ground = self._style("columns" if head else "row" if current else "")
         return Strip.join([first, shown]).adjust_cell_length(width, ground)
 
@@ -237,7 +237,7 @@ class Grid(ScrollView, can_focus=True):
         left = int(self.scroll_offset.x)
         if self._cells and self.column > 0:
             start = sum(self._widths[1 : self.column]) + 2 * (self.column - 1)
-            wide = self.size.width - self._pinned
+            wide = self.size.width - self._pinned_width
             if start < left:
                 left = start
             elif start + self._widths[self.column] > left + wide:
@@ -283,7 +283,7 @@ class Grid(ScrollView, can_focus=True):
             self.post_message(self.Chosen())
 
     def _column_at(self, x: int) -> int:
-        edge = self._pinned
+        edge = self._pinned_width
         if x < edge:
             return 0
         x += int(self.scroll_offset.x)
@@ -300,7 +300,7 @@ class Grid(ScrollView, can_focus=True):
         self.refresh()
 
 
-def _shortened(text: str, size: int) -> str:
+def _elide_middle(text: str, size: int) -> str:
     """Shorten a name to `size` cells by eliding its middle, because similar names differ at their ends."""
     if cell_len(text) <= size:
         return text
@@ -308,7 +308,7 @@ def _shortened(text: str, size: int) -> str:
     return f"{set_cell_size(text, size - tail - 1)}…{text[-tail:]}"
 
 
-def _cut(strip: Strip, start: int, end: int) -> Strip:
+def _crop_with_ellipsis(strip: Strip, start: int, end: int) -> Strip:
     """Crop a line, ending it with `…` if a word is cut off."""
     around = strip.crop(end - 1, end + 1)
     if end <= start or around.cell_length < 2 or " " in around.text:

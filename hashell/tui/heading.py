@@ -5,12 +5,12 @@ from __future__ import annotations
 from rich.text import Text
 from textual.widgets import Static
 
-from hashell.tui.header import Piece, heading_text
+from hashell.tui.header import HeaderItem, heading_text
 from hashell.tui.themes import palette
 from hashell.tui.view import ClusterView
 
 # Seconds between redraws.
-_LOOK_SECONDS = 0.5
+_REFRESH_SECONDS = 0.5
 
 
 class Heading(Static):
@@ -25,7 +25,7 @@ class Heading(Static):
 
     def on_mount(self) -> None:
         self._draw()
-        self.set_interval(_LOOK_SECONDS, self._draw)
+        self.set_interval(_REFRESH_SECONDS, self._draw)
 
     def tell(self, title: str) -> None:
         self._title = title
@@ -33,7 +33,7 @@ class Heading(Static):
 
     def _draw(self) -> None:
         width, styles = self.app.size.width - 2, palette(self.app.current_theme)
-        text = heading_text(self._view, [Piece(self._title, "title", 1)], width, styles, draft=self._draft)
+        text = heading_text(self._view, [HeaderItem(self._title, "title", 1)], width, styles, draft=self._draft)
         if text != self._drawn:
             self._drawn = text
             self.update(text)

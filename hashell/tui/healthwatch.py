@@ -12,7 +12,7 @@ from subprocess import DEVNULL, PIPE
 
 from hashell.health.results import Check, State
 from hashell.lightclass import replace
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board
 
@@ -59,7 +59,9 @@ class HealthWatch:
 
     async def _read_output(self) -> bytes:
         environ = {
-            name: value for name, value in with_our_code(os.environ).items() if name not in ("CIB_file", "CIB_shadow")
+            name: value
+            for name, value in with_hashell_pythonpath(os.environ).items()
+            if name not in ("CIB_file", "CIB_shadow")
         }
         child = await asyncio.create_subprocess_exec(
             *self._command, stdin=DEVNULL, stdout=PIPE, stderr=DEVNULL, env=environ, start_new_session=True

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from hashell.lightclass import dataclass, replace
-from hashell.model.advice import advised
+from hashell.model.advice import translate_commands
 
 # Actions that edit the configuration.
-_OF_DRAFTS = ("edit", "add", "review")
+_EDITOR_ACTIONS = ("edit", "add", "review")
 
 
 @dataclass(frozen=True)
@@ -115,18 +115,18 @@ COMMANDS: tuple[Command, ...] = (
 
 
 # Key titles that differ on the Tickets tab.
-_OF_TICKETS = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
+_TICKET_TITLES = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
 
 
-def keys_of(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
+def commands_for_tab(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
     """Return the commands for a tab's footer. `able` is whether changes are allowed."""
-    known = [command for command in COMMANDS if able or not (command.changes or command.action in _OF_DRAFTS)]
-    known = [command for command in known if can_configure or command.action not in _OF_DRAFTS]
+    known = [command for command in COMMANDS if able or not (command.changes or command.action in _EDITOR_ACTIONS)]
+    known = [command for command in known if can_configure or command.action not in _EDITOR_ACTIONS]
     if tab != "tickets":
         return known
-    titles = {one.action: _OF_TICKETS.get(one.action, "" if one.changes else one.title) for one in known}
+    titles = {one.action: _TICKET_TITLES.get(one.action, "" if one.changes else one.title) for one in known}
     return [
-        replace(one, title=titles[one.action], footer=1 if one.action in _OF_TICKETS else one.footer)
+        replace(one, title=titles[one.action], footer=1 if one.action in _TICKET_TITLES else one.footer)
         for one in known
         if titles[one.action]
     ]
@@ -154,7 +154,7 @@ _ACTIONS = {
 }
 
 
-def ways_of(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str, str]:
+def build_key_hints(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str, str]:
     """Map each command prefix in `actions` to a hint for its key, such as `key c on {}`."""
     labels = {command.action: command.label for command in commands}
     return {
@@ -162,7 +162,7 @@ def ways_of(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str
     }
 
 
-def done_by(command: str, ways: Mapping[str, str]) -> str:
+def find_key_hint(command: str, ways: Mapping[str, str]) -> str:
     """Return the key hint equivalent to a hashell command, or '' if there is none."""
     words = command.removeprefix("hashell ").split()
     for begins, way in ways.items():
@@ -173,7 +173,7 @@ def done_by(command: str, ways: Mapping[str, str]) -> str:
 
 
 # The help page's glossary of terms used on the board.
-WORDS = (
+GLOSSARY = (
     "Terms",
     "  DC       the elected node that coordinates the cluster",
     "  quorum   the majority of votes needed to run resources",
@@ -185,7 +185,7 @@ WORDS = (
     "  ◂ 1  2 ▸ number of off-screen columns (▴ ▾: rows); scroll with the arrow keys",
 )
 
-_WAYS = ways_of(_ACTIONS, COMMANDS)
+_KEY_HINTS = build_key_hints(_ACTIONS, COMMANDS)
 # The key that opens the Problems tab.
 _PROBLEMS = next(command.key for command in COMMANDS if command.action == "tab('problems')")
 
@@ -196,7 +196,7 @@ def key_for(command: str, *, is_listed: bool = False) -> str:
     They name a key and its target, or refer to the Problems tab, whose details offer the command. `is_listed` means
     that this tab is already open.
     """
-    if way := done_by(command, _WAYS):
+    if way := find_key_hint(command, _KEY_HINTS):
         return way
     if command.startswith("help "):
         return f"`hashell {command}`"
@@ -205,13 +205,13 @@ def key_for(command: str, *, is_listed: bool = False) -> str:
 
 def with_key(command: str) -> str:
     """Return a suggested command, preceded by its equivalent key if there is one."""
-    way = done_by(command, _WAYS)
+    way = find_key_hint(command, _KEY_HINTS)
     return f"{way}  ({command})" if way else command
 
 
-def in_keys(text: str) -> str:
+def replace_commands_with_keys(text: str) -> str:
     """Replace the hashell commands suggested in `text` with their equivalent keys, where they exist."""
-    return advised(text, lambda command: done_by(command, _WAYS) or f"`{command}`")
+    return translate_commands(text, lambda command: find_key_hint(command, _KEY_HINTS) or f"`{command}`")
 
 
 def help_lines(commands: Sequence[Command] = COMMANDS) -> list[str]:

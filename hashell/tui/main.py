@@ -13,7 +13,7 @@ import termios
 from collections.abc import Iterator
 from pathlib import Path
 
-from hashell.client.source import DRAWN, FileSource, Source, find_source
+from hashell.client.source import CRM_SUFFIX, FileSource, Source, find_source
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.options import add_options
@@ -87,12 +87,12 @@ def build_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def _options(argv: list[str]) -> argparse.Namespace:
+def _parse_options(argv: list[str]) -> argparse.Namespace:
     """Parse the command line. On a usage error, print it and raise SystemExit."""
     parser = build_parser()
     options, others = parser.parse_known_args(argv)
     if others and (path := Path(others[0])).exists():
-        option = "-p" if path.is_dir() else "--new" if path.suffix == DRAWN else "-x"
+        option = "-p" if path.is_dir() else "--new" if path.suffix == CRM_SUFFIX else "-x"
         print(
             f"error: {path} must follow an option: hashell monitor {option} {shlex.quote(str(path))}", file=sys.stderr
         )
@@ -109,11 +109,11 @@ def _source(options: argparse.Namespace) -> Source:
     if options.new is None:
         return FileSource(Path(options.file)) if options.file else find_source(node=options.node)
     path = Path(options.new)
-    return FileSource(path if path.suffix == DRAWN else path.with_name(path.name + DRAWN))
+    return FileSource(path if path.suffix == CRM_SUFFIX else path.with_name(path.name + CRM_SUFFIX))
 
 
 @contextlib.contextmanager
-def _saying(text: str) -> Iterator[None]:
+def _show_status_line(text: str) -> Iterator[None]:
     """Show a temporary status line during startup, which can be slow on a busy host."""
     print(text, end="\r" if text else "", flush=True)
     try:
@@ -123,7 +123,7 @@ def _saying(text: str) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def keeps_going(terminal: int) -> Iterator[None]:
+def disable_flow_control(terminal: int) -> Iterator[None]:
     """Disable terminal flow control. The monitor binds ^S, which would freeze the output if pressed during startup."""
     before = termios.tcgetattr(terminal)
     termios.tcsetattr(terminal, termios.TCSANOW, [before[0] & ~termios.IXON, *before[1:]])
@@ -136,7 +136,7 @@ def keeps_going(terminal: int) -> Iterator[None]:
 def main(argv: list[str]) -> int:
     """Run the monitor. Returns the exit code."""
     try:
-        options = _options(argv)
+        options = _parse_options(argv)
     except SystemExit as error:
         return int(ExitCode.USAGE) if error.code else 0
     try:
@@ -158,15 +158,15 @@ def main(argv: list[str]) -> int:
             print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
         if in_browser or sys.stdin.isatty():
-            from hashell.tui.abandoned import end_with
+            from hashell.tui.abandoned import exit_on_hangup
 
-            end_with(sys.stdin.fileno(), signal.SIGTERM if in_browser else signal.SIGHUP)
+            exit_on_hangup(sys.stdin.fileno(), signal.SIGTERM if in_browser else signal.SIGHUP)
         on_screen = not (options.plain or in_browser)
-        with keeps_going(sys.stdin.fileno()) if on_screen else contextlib.nullcontext():
-            with _saying("hashell monitor: starting …" if on_screen else ""):
-                from hashell.tui.start import prepared
+        with disable_flow_control(sys.stdin.fileno()) if on_screen else contextlib.nullcontext():
+            with _show_status_line("hashell monitor: starting …" if on_screen else ""):
+                from hashell.tui.start import prepare_monitor
 
-                watch = prepared(options, source)
+                watch = prepare_monitor(options, source)
             return watch()
     except HashellError as error:
         print(error, file=sys.stderr)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.connect import open_cluster
 from hashell.model.diagnostics import HashellError
-from hashell.status.crm_mon.facts import facts_then, gather
+from hashell.status.crm_mon.facts import gather, last_known_facts
 from hashell.status.crm_mon.options import display_of
 from hashell.status.crm_mon.report import status_report
 from hashell.status.history.lastknown import last_known
@@ -41,7 +41,7 @@ def print_once(source: Source, options: argparse.Namespace, request: str) -> int
         known = last_known(source, error)
         if known is None:
             raise
-        facts, silence = facts_then(known, display, request), error
+        facts, silence = last_known_facts(known, display, request), error
     sys.stdout.write(status_report(facts, form))
     if silence is None:
         return 0

@@ -13,23 +13,23 @@ from textual.widgets import Static
 # A short term followed by its definition. Continuation lines align with the definition.
 _TERM = re.compile(r" {2}\S{1,8} {2,}(?=\S)")
 # Lines are never wrapped narrower than this.
-_LEAST = 20
+_MIN_WIDTH = 20
 
 
-def wrapped(line: str, width: int) -> list[str]:
+def wrap_line(line: str, width: int) -> list[str]:
     """Wrap a line to `width` with a hanging indent."""
     column = _TERM.match(line)
     indent = " " * (column.end() if column else len(line) - len(line.lstrip()) + 2)
-    return textwrap.wrap(line, max(width, _LEAST), subsequent_indent=indent) or [""]
+    return textwrap.wrap(line, max(width, _MIN_WIDTH), subsequent_indent=indent) or [""]
 
 
-def prose(lines: Sequence[str], width: int) -> list[Text]:
+def render_lines(lines: Sequence[str], width: int) -> list[Text]:
     """Wrap and style lines for display. An unindented line above an indented one becomes a bold heading."""
     shown = []
     for number, line in enumerate(lines):
         below = lines[number + 1] if number + 1 < len(lines) else ""
         heads = line[:1].strip() and below.startswith(" ")
-        shown += [Text(part, Style(bold=True) if heads else "") for part in wrapped(line, width)]
+        shown += [Text(part, Style(bold=True) if heads else "") for part in wrap_line(line, width)]
     return shown
 
 
@@ -46,4 +46,4 @@ class Prose(Static):
         self.on_resize()
 
     def on_resize(self) -> None:
-        self.update(Text("\n").join(prose(self._lines, self.content_size.width)))
+        self.update(Text("\n").join(render_lines(self._lines, self.content_size.width)))

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from hashell.authoring.draft.draft import OF_DRAFT
+from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
 from hashell.client.undo.change import Change
-from hashell.model.dates import stamp
-from hashell.model.meaning import Meaning
+from hashell.model.dates import format_local_time
+from hashell.model.meaning import CommandTraits
 from hashell.tui.action import Action
 from hashell.tui.keys import COMMANDS
 
 # Key labels by action, for the placeholders in the prompts.
 KEYS = {command.action: command.label for command in COMMANDS}
 
-_ASKED: Mapping[str, tuple[str, str]] = {
+_PROMPTS: Mapping[str, tuple[str, str]] = {
     "move": ("Move {it} to {to}?", "The move constraint is removed afterwards, unless {it} would move back."),
     "ban": ("Ban {it} from {to}?", "A constraint keeps it away until it is removed with {clear} or {undo}."),
     "clear": ("Remove the move and ban constraints of {it}?", ""),
@@ -45,33 +45,33 @@ _ASKED: Mapping[str, tuple[str, str]] = {
 }
 
 
-def question_of(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
+def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
     """Return an action's prompt and a one-line note on its effect. `called` maps actions to keys or typed commands."""
-    known = _ASKED.get(f"{action.verb} {action.argument}") or _ASKED[action.verb]
+    known = _PROMPTS.get(f"{action.verb} {action.argument}") or _PROMPTS[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}
     question, effect = (text.format(**words) for text in known)
     return question, effect
 
 
-def effect_of(meant: Meaning) -> str:
+def command_warning(meant: CommandTraits) -> str:
     """Return the warning for a typed command, which must be no weaker than that of the equivalent key."""
     match meant.name, meant.arguments:
-        case "site ticket", (verb, ticket) if f"ticket {verb}" in _ASKED:
-            return question_of(Action("ticket", ticket, verb))[1]
+        case "site ticket", (verb, ticket) if f"ticket {verb}" in _PROMPTS:
+            return prompt_for(Action("ticket", ticket, verb))[1]
     return meant.grave
 
 
-def called(change: Change) -> str:
+def change_label(change: Change) -> str:
     """Return a label for a change: the command or key action, or for a committed draft a summary of its edits."""
-    return change.words() if change.command == OF_DRAFT else change.command.removeprefix("monitor: ")
+    return change.words() if change.command == DRAFT_COMMIT_COMMAND else change.command.removeprefix("monitor: ")
 
 
-def known_of(change: Change, person: str) -> Iterator[str]:
+def describe_rollback(change: Change, person: str) -> Iterator[str]:
     """Yield the facts to show before a rollback, including a warning if `person` did not make the change."""
-    if stranger := change.stranger(person):
+    if stranger := change.other_author(person):
         yield f"This change was made by {stranger}, not by you."
-    what = "" if change.words() == called(change) else f": {change.words()}"
-    yield f"Made on {stamp(change.when)}{what}."
-    yield f"Back to: {change.words_back()}. Moved resources may stay where they are."
+    what = "" if change.words() == change_label(change) else f": {change.words()}"
+    yield f"Made on {format_local_time(change.when)}{what}."
+    yield f"Back to: {change.describe_reversal()}. Moved resources may stay where they are."
     for failure in change.failed:
         yield f"Failed under that configuration: {failure}"

@@ -18,9 +18,9 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.silence import ANSWER_SECONDS, with_silent
+from hashell.status.board.silence import ANSWER_SECONDS, with_hung_controller
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.live.frames import Frames, Silent, fencing_of, ring_in, silent_in
+from hashell.status.live.frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
 from hashell.status.live.reader import Reader
 from hashell.status.ring.view import RingView
 
@@ -46,7 +46,7 @@ _READ_BYTES = 1 << 16
 _EARLY = 0.5
 
 
-class RemoteShots:
+class SshSnapshotSource:
     """A snapshot source that reads frames from one ssh process."""
 
     def __init__(self, host: str, process: asyncio.subprocess.Process) -> None:
@@ -54,14 +54,14 @@ class RemoteShots:
         self._frames = Frames(host)
         self._cib: etree._Element | None = None
         self._fencing: tuple[FencingEvent, ...] = ()
-        self._silent: Silent | None = None
+        self._silent: HungController | None = None
         self._ring: RingView | None = None
         self._asked = 0.0, ""  # the last ping: epoch seconds and the DC's name
         self._came = asyncio.Event()
         self._pulse = asyncio.Event()
         self._callback: Callable[[], None] = lambda: None
         self._reader = Reader()
-        self._complaint = asyncio.ensure_future(self._last_words())
+        self._complaint = asyncio.ensure_future(self._read_last_error())
 
     async def first(self) -> None:
         """Wait for the first CIB. Raises HashellError with ssh's error output if the stream ends first."""
@@ -72,7 +72,7 @@ class RemoteShots:
     async def snapshot(self) -> Snapshot:
         assert self._cib is not None
         shot = await asyncio.to_thread(self._reader.read, self._cib, self._fencing, self._ring)
-        return shot if self._silent is None else replace(shot, board=with_silent(shot.board, *self._silent))
+        return shot if self._silent is None else replace(shot, board=with_hung_controller(shot.board, *self._silent))
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback
@@ -119,7 +119,7 @@ class RemoteShots:
             case _:
                 self._fencing = fencing_of(frame)
                 if frame.tag == "fence_history":  # sent by hashell, which pings the DC itself
-                    self._silent, self._ring = silent_in(frame), ring_in(frame)
+                    self._silent, self._ring = decode_hung_controller(frame), decode_ring(frame)
 
     def _dc(self) -> str:
         """Return the name of the DC according to the CIB, or ""."""
@@ -127,7 +127,7 @@ class RemoteShots:
         nodes = self._cib.iterfind("configuration/nodes/node") if self._cib is not None else ()
         return next((node.get("uname", "") for node in nodes if node.get("id") == id), "")
 
-    async def _last_words(self) -> str:
+    async def _read_last_error(self) -> str:
         """Read ssh's stderr to the end and return its last non-empty line."""
         assert self._process.stderr is not None
         last = ""
@@ -141,7 +141,7 @@ class RemoteShots:
         return said or f"ssh ended with exit code {code}"
 
 
-async def connect_by_ssh(host: str) -> RemoteShots:
+async def connect_by_ssh(host: str) -> SshSnapshotSource:
     """Open a snapshot stream. Raises HashellError if passwordless login fails or the host runs no cluster."""
     try:
         process = await asyncio.create_subprocess_exec(
@@ -162,7 +162,7 @@ async def connect_by_ssh(host: str) -> RemoteShots:
         )
     except FileNotFoundError:
         raise HashellError(Refused(what=f"connecting to {host}", reason="ssh is not installed here")) from None
-    shots = RemoteShots(host, process)
+    shots = SshSnapshotSource(host, process)
     try:
         await shots.first()
     except BaseException:

@@ -8,15 +8,15 @@ from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
-from hashell.client.underway import under_way
+from hashell.client.underway import describe_pending_operations
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
 from hashell.status.board.build import build_board
 from hashell.status.board.views import Board, failure_text
-from hashell.status.simulation.afterwards import afterwards
+from hashell.status.simulation.afterwards import cib_after_transition
 from hashell.status.simulation.forgiven import members
 from hashell.status.why.explain import explain_resource
-from hashell.tui.action import Action, edit_of
+from hashell.tui.action import Action, cib_edit_for
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -24,55 +24,59 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
 
 # Timeout and polling interval for an action, in seconds.
-SECONDS = 300.0
-LOOK_SECONDS = 0.5
+ACTION_TIMEOUT = 300.0
+POLL_SECONDS = 0.5
 
-Tell = Callable[[str], None]  # receives the cluster's current activity, or "" if none is known
+ProgressCallback = Callable[[str], None]  # receives the cluster's current activity, or "" if none is known
 
 
-async def at_rest(cluster: Cluster, tell: Tell, done: Callable[[_Element], bool] = lambda cib: False) -> bool:
+async def wait_until_idle(
+    cluster: Cluster, tell: ProgressCallback, done: Callable[[_Element], bool] = lambda cib: False
+) -> bool:
     """Wait until the cluster is idle or `done(cib)` is true. Return False on timeout."""
-    idle = asyncio.ensure_future(cluster.wait_idle(SECONDS))
+    idle = asyncio.ensure_future(cluster.wait_idle(ACTION_TIMEOUT))
     try:
-        pause = LOOK_SECONDS
+        pause = POLL_SECONDS
         while not idle.done():
             await asyncio.wait({idle}, timeout=pause)
             cib = await cluster.cib()
-            tell(under_way(cib))
+            tell(describe_pending_operations(cib))
             began = time.process_time()
             if await asyncio.to_thread(done, cib):
                 return True
-            pause = max(LOOK_SECONDS, 2 * (time.process_time() - began))
+            pause = max(POLL_SECONDS, 2 * (time.process_time() - began))
         return idle.result()
     finally:
         idle.cancel()
         await asyncio.gather(idle, return_exceptions=True)
 
 
-async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
+async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallback) -> None:
     """Wait until an action completes or the cluster is idle. Raises HashellError with the cause if it failed."""
-    awaited = await asyncio.to_thread(_to_come, await cluster.newest())
+    awaited = await asyncio.to_thread(_predict_placement, await cluster.newest())
 
     def is_over(cib: _Element) -> bool:
         board = build_board(cib)
         arrived = all(board.places(name) == places and not board.is_busy(name) for name, places in awaited.items())
         return is_done(action, board) and arrived
 
-    if not await at_rest(cluster, tell, is_over):
+    if not await wait_until_idle(cluster, tell, is_over):
         raise failed(
-            f"{action} did not complete within {SECONDS:.0f} s",
+            f"{action} did not complete within {ACTION_TIMEOUT:.0f} s",
             "the cluster is still working on it",
             reason="timed-out",
         )
-    problem = await asyncio.to_thread(shortfall, action, await cluster.newest())
+    problem = await asyncio.to_thread(explain_action_failure, action, await cluster.newest())
     if problem:
-        raise failed(problem, "key z undoes the change" if edit_of(action) is not None else "", reason="action-failed")
+        raise failed(
+            problem, "key z undoes the change" if cib_edit_for(action) is not None else "", reason="action-failed"
+        )
 
 
-def _to_come(cib: _Element) -> dict[str, dict[str, bool]]:
+def _predict_placement(cib: _Element) -> dict[str, dict[str, bool]]:
     """Return the predicted placement, as in `Board.places`, of each resource about to stop, move or start."""
     try:
-        before, after = build_board(cib), build_board(afterwards(cib))
+        before, after = build_board(cib), build_board(cib_after_transition(cib))
     except HashellError:
         return {}  # without a prediction, wait only for the action itself
     names = [view.id for view in after.resources if not view.depth]
@@ -100,7 +104,7 @@ def _is_demoting(board: Board, nodes: Collection[str]) -> bool:
     return any(view.role == "Demoting" and node in nodes for view in board.resources for node in view.nodes)
 
 
-def shortfall(action: Action, cib: _Element) -> str:
+def explain_action_failure(action: Action, cib: _Element) -> str:
     """Return how and why an action failed, given the CIB of an idle cluster, or "" if it succeeded."""
     board = build_board(cib)
     places = board.places(action.subject)
@@ -115,10 +119,10 @@ def shortfall(action: Action, cib: _Element) -> str:
             left = board.on(action.subject)
             return f"{action.subject} is in standby, but still runs: {', '.join(left)}" if left else ""
         case "standby" if action.argument == "off" and any(n.name == action.subject and n.standby for n in board.nodes):
-            failed_one = board.put_in_standby(action.subject)
+            failed_one = board.find_standby_cause(action.subject)
             why = f", until the failure of {failed_one} is cleaned up" if failed_one else ""
             return f"{action.subject} is still in standby{why}"
-        case "maintenance" if action.argument == "off" and _rests(board, action.subject):
+        case "maintenance" if action.argument == "off" and _is_in_maintenance(board, action.subject):
             return f"{action.subject or 'the cluster'} is still in maintenance"
         case "cleanup" | "refresh":
             again = [
@@ -131,7 +135,7 @@ def shortfall(action: Action, cib: _Element) -> str:
     return f"{action.subject} {wish}: {_cause(cib, action.subject)}"
 
 
-def _rests(board: Board, subject: str) -> bool:
+def _is_in_maintenance(board: Board, subject: str) -> bool:
     """Return whether a node, a resource or, if `subject` is empty, the whole cluster is in maintenance."""
     nodes = [node.state == "maintenance" for node in board.nodes if node.name == subject]
     resources = [view.maintenance for view in board.resources if view.id == subject]

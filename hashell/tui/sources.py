@@ -15,28 +15,28 @@ from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
-from hashell.client.hosts import own_cluster, this_machine
-from hashell.client.source import FileSource, LiveSource, Source, embedded_dir, embedded_nodes, find_source, is_drawing
+from hashell.client.hosts import local_hostname, read_local_conf
+from hashell.client.source import FileSource, LiveSource, Source, embedded_dir, embedded_nodes, find_source, is_crm_file
 from hashell.client.waits import read_waits
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.waits import Wait
 from hashell.settings import NodeSettings
 from hashell.status.board.advice import with_warnings
-from hashell.status.board.drawn import as_file
+from hashell.status.board.drawn import mark_config_only
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.fencingreasons import FencingReasons
 from hashell.status.history.replay import Replay, replay_in, replay_of
 from hashell.status.live.controllers import ControllerWatch
 from hashell.status.live.reader import Reader
-from hashell.status.pace import Pace
+from hashell.status.pace import FailureRateTracker
 from hashell.status.ring.collect import read_ring
 from hashell.status.ring.lease import LeaseView, lease_of
 from hashell.status.ring.view import RingView
-from hashell.tui.feed import ShotSource
+from hashell.tui.feed import SnapshotSource
 from hashell.tui.healthwatch import HealthWatch
-from hashell.tui.operator import ClusterOperator, Operator
+from hashell.tui.operator import ChangeExecutor, ClusterChangeExecutor
 from hashell.tui.remote import PREFIX, connect_by_ssh
 
 if TYPE_CHECKING:
@@ -47,10 +47,10 @@ SIDE_SECONDS = 2.0
 # Membership polling interval, in seconds. Losing a voter, a link or a lease does not change the CIB.
 RING_SECONDS = 3.0
 # Seconds that a snapshot waits for the fencer.
-FENCER_PATIENCE = 1.0
+FENCER_TIMEOUT = 1.0
 
 
-class ClusterShots:
+class LiveSnapshotSource:
     """A snapshot source for a live cluster."""
 
     def __init__(self, cluster: Cluster, source: LiveSource) -> None:
@@ -61,7 +61,7 @@ class ClusterShots:
         self._waits: tuple[Wait, ...] = ()
         self._asked = 0.0
         self._offline: set[str] = set()
-        self._reader, self._pace = Reader(), Pace(source)
+        self._reader, self._pace = Reader(), FailureRateTracker(source)
         self._callback: Callable[[], None] = lambda: None
         self._later: asyncio.TimerHandle | None = None
         self._reasons = FencingReasons(cluster)
@@ -93,7 +93,7 @@ class ClusterShots:
         while True:
             await asyncio.sleep(RING_SECONDS)
             ring, lease = await read_ring(self._source.settings), await lease_of(self._source)
-            if _in_short(ring, lease) != _in_short(self._ring, self._lease):
+            if _membership_fingerprint(ring, lease) != _membership_fingerprint(self._ring, self._lease):
                 self._callback()
 
     async def close(self) -> None:
@@ -104,34 +104,34 @@ class ClusterShots:
             self._later.cancel()
         await self._cluster.close()
 
-    def _look_later(self) -> None:
+    def _schedule_refresh(self) -> None:
         """Schedule another snapshot, because fencing and membership state can change without a CIB update."""
         if self._later is None:
-            self._later = asyncio.get_running_loop().call_later(SIDE_SECONDS + 0.1, self._look_now)
+            self._later = asyncio.get_running_loop().call_later(SIDE_SECONDS + 0.1, self._refresh_now)
 
-    def _look_now(self) -> None:
+    def _refresh_now(self) -> None:
         self._later = None
         self._callback()
 
     async def snapshot(self) -> Snapshot:
         if asked := time.monotonic() - self._asked > SIDE_SECONDS:
-            await self._ask()
+            await self._query_daemons()
         else:
-            self._look_later()
+            self._schedule_refresh()
         shot = await asyncio.to_thread(self._read, await self._cluster.cib())
         offline = {node.name for node in shot.board.nodes if node.state == "offline"}
         if offline - self._offline and not asked:
-            await self._ask()  # otherwise an earlier fencing event would be mistaken for this one
+            await self._query_daemons()  # otherwise an earlier fencing event would be mistaken for this one
             shot = await asyncio.to_thread(self._read, await self._cluster.cib())
         self._offline = offline
         if _is_fencing(shot.board):
-            self._look_later()
+            self._schedule_refresh()
         return shot
 
-    async def _ask(self) -> None:
+    async def _query_daemons(self) -> None:
         """Query the fencing history and membership. If the fencer hangs, keep its last answer and continue."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(FENCER_PATIENCE):
+            async with asyncio.timeout(FENCER_TIMEOUT):
                 events = await self._cluster.fencing_history()
             self._fencing = await self._reasons.told(events)
         self._ring, self._lease = await read_ring(self._source.settings), await lease_of(self._source)
@@ -143,8 +143,8 @@ class ClusterShots:
         return replace(shot, board=self._pace.told(self._controllers.told(board), shot.when))
 
 
-def _in_short(ring: RingView | None, lease: LeaseView | None) -> object:
-    return ring and ring.state_in_short(), lease and (lease.state, lease.reason, lease.stale)
+def _membership_fingerprint(ring: RingView | None, lease: LeaseView | None) -> object:
+    return ring and ring.change_key(), lease and (lease.state, lease.reason, lease.stale)
 
 
 def _is_fencing(board: Board) -> bool:
@@ -152,20 +152,20 @@ def _is_fencing(board: Board) -> bool:
     return any(node.state == "UNCLEAN" for node in board.nodes) or any(e.state == "pending" for e in board.fencing)
 
 
-class FileShots:
+class FileSnapshotSource:
     """A snapshot source for a CIB file, which polls the modification time."""
 
     def __init__(self, cluster: Cluster, path: Path, poll_seconds: float = 1.0) -> None:
         self._cluster, self._path, self._poll_seconds = cluster, path, poll_seconds
         self._callback: Callable[[], None] = lambda: None
-        self._seen = _time_of(path)
+        self._seen = _modification_time(path)
         self.close = cluster.close
         self.alive = cluster.alive
 
     async def snapshot(self) -> Snapshot:
         cib = await self._cluster.cib()
         shot = await asyncio.to_thread(snapshot_of, cib)
-        return replace(shot, board=as_file(with_warnings(shot.board, cib), cib))
+        return replace(shot, board=mark_config_only(with_warnings(shot.board, cib), cib))
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback
@@ -174,7 +174,7 @@ class FileShots:
         while True:
             await asyncio.sleep(self._poll_seconds)
             try:
-                now = _time_of(self._path)
+                now = _modification_time(self._path)
             except OSError as error:
                 return f"{self._path}: {error.strerror}"
             if now != self._seen:
@@ -182,12 +182,12 @@ class FileShots:
                 self._callback()
 
 
-def _time_of(path: Path) -> int:
+def _modification_time(path: Path) -> int:
     """Return a file's mtime in nanoseconds, or 0 for an unsaved offline configuration. Raises OSError."""
-    return path.stat().st_mtime_ns if path.exists() or not is_drawing(path) else 0
+    return path.stat().st_mtime_ns if path.exists() or not is_crm_file(path) else 0
 
 
-class ReplayShots:
+class ReplaySnapshotSource:
     """A static snapshot source: the newest scheduler input in a directory."""
 
     def __init__(self, replay: Replay) -> None:
@@ -210,12 +210,12 @@ class ReplayShots:
         pass
 
 
-def _no_others(_members: Sequence[str]) -> Sequence[Watched]:
+def _no_others(_members: Sequence[str]) -> Sequence[MonitorTarget]:
     return ()
 
 
 @dataclass(frozen=True)
-class Watched:
+class MonitorTarget:
     """A monitored cluster: how to connect, the executor for changes (None if read-only), and its saved inputs.
 
     Given the member names, `others` returns the same cluster through its other nodes, and `hosts` returns the SSH
@@ -223,78 +223,78 @@ class Watched:
     """
 
     name: str
-    connect: Callable[[], Awaitable[ShotSource]]
-    operator: Operator | None
+    connect: Callable[[], Awaitable[SnapshotSource]]
+    operator: ChangeExecutor | None
     replay: Replay | None = None
     source: Source | None = None
-    others: Callable[[Sequence[str]], Sequence[Watched]] = _no_others
+    others: Callable[[Sequence[str]], Sequence[MonitorTarget]] = _no_others
     hosts: Callable[[Sequence[str]], Sequence[str]] = lambda _members: ()
 
 
-def watched_source(source: Source) -> Watched:
-    async def connect() -> ShotSource:
+def target_for_source(source: Source) -> MonitorTarget:
+    async def connect() -> SnapshotSource:
         cluster = await open_cluster(source)
         if isinstance(source, FileSource):
-            return FileShots(cluster, source.path)
+            return FileSnapshotSource(cluster, source.path)
         assert isinstance(source, LiveSource)
-        return ClusterShots(cluster, source)
+        return LiveSnapshotSource(cluster, source)
 
-    def others(_members: Sequence[str]) -> Sequence[Watched]:
+    def others(_members: Sequence[str]) -> Sequence[MonitorTarget]:
         return _neighbours(source.settings) if isinstance(source, LiveSource) else ()
 
-    return Watched(str(source), connect, ClusterOperator(source), replay_of(source), source, others)
+    return MonitorTarget(str(source), connect, ClusterChangeExecutor(source), replay_of(source), source, others)
 
 
-def _neighbours(settings: NodeSettings) -> list[Watched]:
+def _neighbours(settings: NodeSettings) -> list[MonitorTarget]:
     """Return fallback targets: the other nodes of an embedded cluster, or this host's peers over SSH."""
     if settings.embedded:
         nodes = embedded_nodes(settings.state_dir.parent.parent)
-        return [watched_source(LiveSource(node)) for node in nodes if node.name != settings.name]
+        return [target_for_source(LiveSource(node)) for node in nodes if node.name != settings.name]
     with contextlib.suppress(HashellError):
-        if (text := own_cluster(settings)) is not None:
-            here = (this_machine(), socket.gethostname())
-            return [watched_host(name) for name in text.names() if name not in (*here, *text.voters())]
+        if (text := read_local_conf(settings)) is not None:
+            here = (local_hostname(), socket.gethostname())
+            return [target_for_host(name) for name in text.names() if name not in (*here, *text.voters())]
     return []
 
 
-def watched_folder(folder: Path) -> Watched:
+def target_for_directory(folder: Path) -> MonitorTarget:
     """Return the target for a directory of scheduler inputs. Raises HashellError if it has none."""
     replay = replay_in(folder)
 
-    async def connect() -> ShotSource:
-        return ReplayShots(replay)
+    async def connect() -> SnapshotSource:
+        return ReplaySnapshotSource(replay)
 
-    return Watched(f"inputs of {folder}", connect, None, replay)
+    return MonitorTarget(f"inputs of {folder}", connect, None, replay)
 
 
-def watched_host(host: str) -> Watched:
+def target_for_host(host: str) -> MonitorTarget:
     """Return the target for an SSH host. Raises HashellError if the host name is invalid."""
     if not host or host.startswith("-"):
         raise HashellError(Refused(what=f"{PREFIX}{host}", reason=f"missing host: expected {PREFIX}[USER@]HOST"))
 
-    async def connect() -> ShotSource:
+    async def connect() -> SnapshotSource:
         return await connect_by_ssh(host)
 
-    def others(members: Sequence[str]) -> Sequence[Watched]:
-        return [watched_host(name) for name in hosts(members) if name != host]
+    def others(members: Sequence[str]) -> Sequence[MonitorTarget]:
+        return [target_for_host(name) for name in hosts(members) if name != host]
 
     def hosts(members: Sequence[str]) -> Sequence[str]:
         user, at, _ = host.rpartition("@")
         return list(dict.fromkeys([host, *(f"{user}{at}{member}" for member in members)]))
 
-    return Watched(host, connect, None, others=others, hosts=hosts)
+    return MonitorTarget(host, connect, None, others=others, hosts=hosts)
 
 
-def watched_word(word: str) -> Watched:
+def parse_target(word: str) -> MonitorTarget:
     """Resolve a --cluster value: ssh:HOST, a directory of inputs, a CIB file or a node name. Raises HashellError."""
     if word.startswith(PREFIX):
-        return watched_host(word.removeprefix(PREFIX))
+        return target_for_host(word.removeprefix(PREFIX))
     path = Path(word)
     if path.is_dir():
-        return watched_folder(path)
+        return target_for_directory(path)
     if path.is_file():
-        return watched_source(FileSource(path))
+        return target_for_source(FileSource(path))
     for settings in embedded_nodes(embedded_dir(os.environ)):
         if settings.name == word:
-            return watched_source(LiveSource(settings))
-    return watched_source(find_source(node=word))
+            return target_for_source(LiveSource(settings))
+    return target_for_source(find_source(node=word))

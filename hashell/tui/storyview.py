@@ -15,7 +15,7 @@ from textual.widgets import Label, OptionList
 from textual.widgets.option_list import Option
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.why.story import Story
+from hashell.status.why.story import DetailReport
 from hashell.tui.keyline import KeyLine
 from hashell.tui.pages import PAGE_CSS
 from hashell.tui.prose import Prose
@@ -40,7 +40,9 @@ class StoryView(ModalScreen[str]):
         Binding("pagedown", "scroll_text(1)", "Scroll the text down", priority=True),
     ]
 
-    def __init__(self, story: Story, can_run: bool, anew: Callable[[], Callable[[], Story]] | None = None) -> None:
+    def __init__(
+        self, story: DetailReport, can_run: bool, anew: Callable[[], Callable[[], DetailReport]] | None = None
+    ) -> None:
         super().__init__()
         self.story = story
         self._can_run, self._anew = can_run, anew
@@ -57,17 +59,17 @@ class StoryView(ModalScreen[str]):
                 yield KeyLine()
 
     def on_mount(self) -> None:
-        self._offer()
+        self._update_suggestions()
         if self._can_run and self.story.commands:
             self.query_one(OptionList).focus()
         if self._anew is not None:
             self.run_worker(self._follow(self._anew), group="story")
 
-    def look_again(self) -> None:
+    def request_refresh(self) -> None:
         """Request an update because the cluster has changed."""
         self._changed.set()
 
-    async def _follow(self, anew: Callable[[], Callable[[], Story]]) -> None:
+    async def _follow(self, anew: Callable[[], Callable[[], DetailReport]]) -> None:
         while True:
             await self._changed.wait()
             self._changed.clear()
@@ -77,10 +79,10 @@ class StoryView(ModalScreen[str]):
                 if story != self.story:
                     self.story = story
                     self.query_one(Prose).tell(story.text().splitlines())
-                    self._offer()
+                    self._update_suggestions()
             await asyncio.sleep(max((time.process_time() - began) * _REST, _LEAST))
 
-    def _offer(self) -> None:
+    def _update_suggestions(self) -> None:
         """Update the suggested commands. The cursor stays on its command, or is cleared if that is gone."""
         commands, options = self.story.commands, self.query_one(OptionList)
         shown = [str(option.prompt) for option in options.options]

@@ -9,9 +9,9 @@ import sys
 
 from hashell.client.source import Source
 from hashell.model.silentdaemons import CONTROLLER
-from hashell.status.live.frames import SIGN_OF_LIFE, cib_frame, fencing_frame
-from hashell.tui.feed import COALESCE_SECONDS, PULSE_SECONDS, ShotSource, first_end
-from hashell.tui.sources import watched_source
+from hashell.status.live.frames import KEEPALIVE_FRAME, cib_frame, fencing_frame
+from hashell.tui.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
+from hashell.tui.sources import target_for_source
 
 
 def stream(source: Source) -> int:
@@ -26,16 +26,16 @@ def stream(source: Source) -> int:
 
 
 async def _stream(source: Source) -> str:
-    shots = await watched_source(source).connect()
+    shots = await target_for_source(source).connect()
     try:
-        return await first_end(shots.wait_lost(), _looks(shots), _pulse(shots))
+        return await run_until_first_done(shots.wait_lost(), _write_snapshots(shots), _write_heartbeats(shots))
     finally:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(1):
                 await shots.close()
 
 
-async def _looks(shots: ShotSource) -> str:
+async def _write_snapshots(shots: SnapshotSource) -> str:
     changed = asyncio.Event()
     shots.on_change(changed.set)
     changed.set()
@@ -55,11 +55,11 @@ async def _looks(shots: ShotSource) -> str:
         await asyncio.sleep(COALESCE_SECONDS)
 
 
-async def _pulse(shots: ShotSource) -> str:
+async def _write_heartbeats(shots: SnapshotSource) -> str:
     """Write heartbeat frames for as long as the cluster responds."""
     while True:
         await shots.alive()
-        _write(SIGN_OF_LIFE)
+        _write(KEEPALIVE_FRAME)
         await asyncio.sleep(PULSE_SECONDS)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 from hashell.client.fencing import FencingEvent
 from hashell.grammar.sentences.links import sentences_in
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.events import Event
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot, TicketView
@@ -26,7 +26,7 @@ def problem_rows(problems: Iterable[Problem], now: float, called: Callable[[str]
     return [
         Row(
             f"{i}/{p.kind}/{p.subject}",
-            (("notice" if p.notice else p.kind, "dim"), (p.time(now), ""), (p.worded(called), p.word)),
+            (("notice" if p.notice else p.kind, "dim"), (p.time(now), ""), (p.render_message(called), p.word)),
             p.kind,
             p.subject,
             p.node,
@@ -40,7 +40,7 @@ def event_rows(events: Iterable[Event]) -> list[Row]:
     """Return the rows of the Events tab, newest first."""
     rows = []
     for e in events:
-        cells = ((stamp(e.when), "dim"), (e.kind, "mark"), (e.text, "bad" if e.bad else ""))
+        cells = ((format_local_time(e.when), "dim"), (e.kind, "mark"), (e.text, "bad" if e.bad else ""))
         rows.append(Row(f"{e.when}/{e.kind}/{e.text}", cells, e.kind, e.subject, "", e.when))
     return rows[::-1]
 
@@ -52,13 +52,13 @@ def fencing_rows(board: Board) -> list[Row]:
         Row(
             f"{f.when}/{f.target}/{f.action}/{i}",
             (
-                (stamp(f.when), "dim"),
+                (format_local_time(f.when), "dim"),
                 (f.target, "head"),
                 (f.action, ""),
                 (f.state, _FENCING.get(f.state, "")),
                 (f.delegate or "-", ""),
                 (f"{f.client}@{f.origin}" if f.client else f.origin, ""),
-                (f.reason, "") if f.reason else (_without_reason(f), "dim"),
+                (f.reason, "") if f.reason else (_placeholder_reason(f), "dim"),
             ),
             "node",
             f.target,
@@ -69,7 +69,7 @@ def fencing_rows(board: Board) -> list[Row]:
     ]
 
 
-def _without_reason(event: FencingEvent) -> str:
+def _placeholder_reason(event: FencingEvent) -> str:
     """Return a placeholder reason for a fencing event. Only the details read the real one from the saved input."""
     if event.by_hand:
         return "confirmed by hand"
@@ -103,9 +103,9 @@ def ticket_rows(shot: Snapshot) -> list[Row]:
             t.id,
             (
                 (t.id, "head"),
-                ("granted" if t.granted else "revoked" if t.last_granted >= 0 else "never granted", _of_ticket(t)),
+                ("granted" if t.granted else "revoked" if t.last_granted >= 0 else "never granted", _ticket_style(t)),
                 ("standby" if t.standby else "", "warn"),
-                (stamp(t.last_granted) if t.last_granted >= 0 else "", "dim"),
+                (format_local_time(t.last_granted) if t.last_granted >= 0 else "", "dim"),
                 ("; ".join(needed.get(t.id, ["nothing"])), ""),
             ),
             "ticket",
@@ -115,7 +115,7 @@ def ticket_rows(shot: Snapshot) -> list[Row]:
     ]
 
 
-def _of_ticket(ticket: TicketView) -> str:
+def _ticket_style(ticket: TicketView) -> str:
     return "ok" if ticket.granted and not ticket.standby else "warn"
 
 
@@ -166,7 +166,7 @@ def _agent_row(times: AgentTimes) -> Row:
             (f"{slow.took} ms" if slow else "-", word),
             (f"{times.share:4.0%} of {times.timeout / 1000:g} s", word),
             (f"{slow.resource} on {slow.node}" if slow else "", ""),
-            (_spark(times.took), "dim"),
+            (_sparkline(times.took), "dim"),
         ),
         "resource",
         slow.resource if slow else "",
@@ -175,7 +175,7 @@ def _agent_row(times: AgentTimes) -> Row:
     )
 
 
-def _spark(values: list[int], most: int = 16) -> str:
+def _sparkline(values: list[int], most: int = 16) -> str:
     """Return a sparkline of the latest durations."""
     shown = values[-most:]
     top = max(shown) or 1

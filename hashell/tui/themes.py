@@ -72,7 +72,7 @@ MONO = Theme(
 )
 THEMES = (NIGHT, DAY, SAFE, MONO)
 # Overrides for 16-colour terminals, where soft yellow and green would be mapped to grey.
-_OF_SIXTEEN: dict[str, dict[str, Any]] = {
+_16_COLOUR_OVERRIDES: dict[str, dict[str, Any]] = {
     NIGHT.name: {"accent": "#ffff55", "warning": "#ffff55"},
     DAY.name: {"success": "#00aa00"},
     SAFE.name: {"accent": "#ffff55", "warning": "#ffff55", "error": "#ff5555"},
@@ -87,7 +87,7 @@ def themes_for(colours: str | None) -> tuple[Theme, ...]:
     """Return the themes adapted to a terminal. `colours` is Rich's name for its colour system."""
     if colours != "standard":
         return THEMES
-    return tuple(replace(theme, **_OF_SIXTEEN.get(theme.name, {})) for theme in THEMES)
+    return tuple(replace(theme, **_16_COLOUR_OVERRIDES.get(theme.name, {})) for theme in THEMES)
 
 
 def palette(theme: Theme) -> dict[str, Style]:
@@ -112,13 +112,13 @@ def palette(theme: Theme) -> dict[str, Style]:
     }
 
 
-def of_the_past(styles: dict[str, Style]) -> dict[str, Style]:
+def stale_palette(styles: dict[str, Style]) -> dict[str, Style]:
     """Return the palette for stale data, in which nothing is green."""
     return {**styles, "ok": styles.get("dim", Style())}
 
 
 @dataclass(frozen=True)
-class Colourless(LineFilter):
+class NoColourFilter(LineFilter):
     """The NO_COLOR filter. It uses the terminal's default colours, reverse video for highlights, and dim for grey."""
 
     dark: bool

@@ -20,7 +20,7 @@ from textual.widgets import Input, TextArea
 # Worker group for tasks that move the focus. Buffered keys wait for these workers.
 OPENING = "opening"
 # Seconds that one key may delay the next, so that a hung agent cannot lock the keyboard.
-PATIENCE_SECONDS = 10.0
+KEY_TIMEOUT_SECONDS = 10.0
 # Maximum length of the message chain that one key triggers.
 _STEPS = 4
 # Time allowed for noticing an unexpected error before a key press dismisses it.
@@ -28,7 +28,7 @@ READING_SECONDS = 3.0
 _TEXTS = (Input, TextArea)
 
 
-class Asking:
+class ConfirmationMixin:
     """A mixin for screens that confirm cluster changes. Keys typed before the screen appeared are discarded.
 
     Esc is kept if a key opened the screen, because it can only mean that this key was a mistake.
@@ -46,7 +46,7 @@ class TypeAhead(App[int]):
         self._unread_until = 0.0
         self.is_dealing = False
 
-    def tell_failure(self, text: str) -> None:
+    def notify_failure(self, text: str) -> None:
         """Show the error of a slow operation, and briefly protect it from being dismissed by an unrelated key press."""
         self._unread_until = time.monotonic() + READING_SECONDS
         self.notify(text, severity="error", timeout=20)
@@ -65,21 +65,21 @@ class TypeAhead(App[int]):
                 self.clear_notifications()  # further typing implies that the user has read them
             self.is_dealing = True
             await super().on_event(event)
-            self.run_worker(self._deal(event, place, before), group="typed")
+            self.run_worker(self._dispatch_buffered_keys(event, place, before), group="typed")
 
     def _place(self) -> MessagePump:
         return self.focused or self.screen
 
-    async def _deal(self, event: events.Event, place: MessagePump, before: Screen[Any]) -> None:
+    async def _dispatch_buffered_keys(self, event: events.Event, place: MessagePump, before: Screen[Any]) -> None:
         """Wait for a key to take effect, then dispatch the buffered ones. `before` is the screen that received it."""
         try:
             while True:
                 try:
-                    async with asyncio.timeout(PATIENCE_SECONDS):
-                        await (_turn(place) if _is_text(event, place) else self._settled(place))
+                    async with asyncio.timeout(KEY_TIMEOUT_SECONDS):
+                        await (_drain_messages(place) if _is_text(event, place) else self._wait_for_key_effect(place))
                 except TimeoutError:
                     self._typed.clear()  # their intended widget never appeared
-                if isinstance(self.screen, Asking) and self.screen is not before:
+                if isinstance(self.screen, ConfirmationMixin) and self.screen is not before:
                     self._drop_answers(self.screen)
                 if not self._typed:
                     return
@@ -88,23 +88,23 @@ class TypeAhead(App[int]):
         finally:
             self.is_dealing = False
 
-    def _drop_answers(self, question: Asking) -> None:
+    def _drop_answers(self, question: ConfirmationMixin) -> None:
         """Discard keys typed before a confirmation appeared, up to the first Esc that may cancel it."""
         while self._typed and not (question.is_asked_for and _is_escape(self._typed[0])):
             self._typed.popleft()
 
-    async def _settled(self, place: MessagePump) -> None:
+    async def _wait_for_key_effect(self, place: MessagePump) -> None:
         """Wait until a key's messages and workers have finished and the focus has moved."""
         for _ in range(_STEPS):
             here: MessagePump | None = place
             while here is not None:
-                await _turn(here)
+                await _drain_messages(here)
                 here = here._parent
-        await _turn(self._place())  # a new screen may start its own workers
+        await _drain_messages(self._place())  # a new screen may start its own workers
         for worker in [worker for worker in self.workers if worker.group == OPENING]:
             while not worker.is_finished:
                 await asyncio.sleep(0.01)
-        await _turn(self)
+        await _drain_messages(self)
 
 
 def _is_text(event: events.Event, place: MessagePump) -> bool:
@@ -116,7 +116,7 @@ def _is_escape(event: events.Event) -> bool:
     return isinstance(event, events.Key) and event.key == "escape"
 
 
-async def _turn(pump: MessagePump) -> None:
+async def _drain_messages(pump: MessagePump) -> None:
     """Wait until a message pump has processed its current queue or has stopped."""
     reached = asyncio.Event()
     if pump.is_running and pump.call_later(reached.set):

@@ -13,15 +13,15 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
-from hashell.status.simulation.whatif import Prospect, fail_resource, lose_node
-from hashell.status.why.story import Story
+from hashell.status.simulation.whatif import WhatIfResult, fail_resource, lose_node
+from hashell.status.why.story import DetailReport
 from hashell.tui.clusteractions import ClusterActions
 from hashell.tui.dialogs import Choose
 from hashell.tui.grid import Row
-from hashell.tui.keys import WORDS, help_lines, with_key
+from hashell.tui.keys import GLOSSARY, help_lines, with_key
 from hashell.tui.pages import Help, Page
 from hashell.tui.storyview import StoryView
-from hashell.tui.telling import is_of_all, is_to_blame, told
+from hashell.tui.telling import explain_row, failed_since_change, is_all_nodes_row
 from hashell.tui.view import ClusterView
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ T = TypeVar("T")
 _READING = ("story", "what-if", "travel")
 
 
-def _is_told(problem: Problem, row: Row, said: str) -> bool:
+def _row_shows_problem(problem: Problem, row: Row, said: str) -> bool:
     """Return whether a row shows this problem, even if a repeat count has changed its text since."""
     return said == row.cells[-1][0] or (
         bool(row.subject) and (problem.kind, problem.subject) == (row.kind, row.subject)
@@ -47,7 +47,7 @@ class ViewActions(ClusterActions):
 
     def action_help(self) -> None:
         note = "Every change asks first. When the connection is lost the last known state stays, marked STALE."
-        self.push_screen(Help("The board", [*help_lines(), "", *WORDS], note))
+        self.push_screen(Help("The board", [*help_lines(), "", *GLOSSARY], note))
 
     def action_tab(self, tab: str) -> None:
         self.query_one(TabbedContent).active = tab
@@ -59,17 +59,17 @@ class ViewActions(ClusterActions):
     def action_story(self) -> None:
         row = self.under_cursor()
         if row is not None:
-            self.run_worker(self._tell(row), group="story", exclusive=True)
+            self.run_worker(self._show_details(row), group="story", exclusive=True)
 
-    async def _tell(self, row: Row) -> None:
-        view, tab, column = self.view, self.tab, self.node_here()
+    async def _show_details(self, row: Row) -> None:
+        view, tab, column = self.view, self.tab, self.selected_node()
         if view.shown.cib is None:
             self.warn("no cluster data yet")
             return
-        work = partial(self._story_of, view, row, column.name if column is not None else "", tab)
-        asked_at = self._whereabouts()
-        story = await self._computed(work(), "loading details")
-        if story is None or self._whereabouts() != asked_at:
+        work = partial(self._details_loader, view, row, column.name if column is not None else "", tab)
+        asked_at = self._cursor_context()
+        story = await self._compute_in_thread(work(), "loading details")
+        if story is None or self._cursor_context() != asked_at:
             return
 
         def chosen(command: str | None) -> None:
@@ -82,36 +82,41 @@ class ViewActions(ClusterActions):
         """Run a command suggested on the details page."""
         self.ask_and_run(command)
 
-    def _story_of(self, view: ClusterView, row: Row, node: str, tab: str) -> Callable[[], Story]:
+    def _details_loader(self, view: ClusterView, row: Row, node: str, tab: str) -> Callable[[], DetailReport]:
         """Return a function that computes a row's details from the current state. `node` is the selected column."""
         shot, replay = view.shown, view.watched.replay
         operator = view.watched.operator if view.is_present else None
-        of_all = tab == "board" and is_of_all(row, node)
-        problems = [problem.worded(self.called) for problem in view.findings()]
+        of_all = tab == "board" and is_all_nodes_row(row, node)
+        problems = [problem.render_message(self.format_command) for problem in view.findings()]
         remedies = [
             problem.remedy
             for problem in view.findings()
-            if of_all or (tab == "problems" and _is_told(problem, row, problem.worded(self.called)))
+            if of_all
+            or (tab == "problems" and _row_shows_problem(problem, row, problem.render_message(self.format_command)))
             if problem.remedy != f"why {row.subject}"  # the page already shows this
         ]
         called = with_key if self.can_change else str
 
-        def tell() -> Story:
+        def tell() -> DetailReport:
             assert shot.cib is not None
-            story = told(shot, row, node, tab, replay, problems, called)
+            story = explain_row(shot, row, node, tab, replay, problems, called)
             last = operator.last(shot.cib) if operator is not None else None
-            undo = ["configure rollback"] if last is not None and is_to_blame(last, row.subject, shot.board) else []
+            undo = (
+                ["configure rollback"]
+                if last is not None and failed_since_change(last, row.subject, shot.board)
+                else []
+            )
             story.commands[:] = dict.fromkeys([*remedies, *undo, *story.commands])
             return story
 
         return tell
 
-    def _whereabouts(self) -> tuple[object, ...]:
+    def _cursor_context(self) -> tuple[object, ...]:
         """Return the current screen and cursor position, so that a late result does not steal the focus elsewhere."""
         row = self.under_cursor()
         return self.screen, self.current, self.tab, row.key if row is not None else ""
 
-    async def _computed(self, work: Callable[[], T], what: str) -> T | None:
+    async def _compute_in_thread(self, work: Callable[[], T], what: str) -> T | None:
         """Run slow work in a thread and return its result. On failure, show the error and return None."""
         self.busy = what
         self.draw_header()
@@ -127,7 +132,7 @@ class ViewActions(ClusterActions):
     # -- what if ------------------------------------------------------------------------------------------------
 
     def action_what_if(self) -> None:
-        node, resource, shot = self.node_here(), self.resource_here(), self.view.shown
+        node, resource, shot = self.selected_node(), self.selected_resource(), self.view.shown
         if shot.cib is None:
             self.warn("no cluster data yet")
             return
@@ -155,16 +160,16 @@ class ViewActions(ClusterActions):
             self.push_screen(Choose("What would happen if", choices), chosen)
 
     async def _fail(self, cib: etree._Element, resource: str, node: str) -> None:
-        await self._look_ahead(partial(fail_resource, cib, resource, node))
+        await self._show_simulation(partial(fail_resource, cib, resource, node))
 
     async def _lose(self, cib: etree._Element, node: str) -> None:
         lease = await expected_lease(self.view.watched.source)
-        await self._look_ahead(partial(lose_node, cib, node, lease, self.view.shown.ring))
+        await self._show_simulation(partial(lose_node, cib, node, lease, self.view.shown.ring))
 
-    async def _look_ahead(self, work: Callable[[], Prospect]) -> None:
-        asked_at = self._whereabouts()
-        prospect = await self._computed(work, "computing what would happen")
-        if prospect is None or self._whereabouts() != asked_at:
+    async def _show_simulation(self, work: Callable[[], WhatIfResult]) -> None:
+        asked_at = self._cursor_context()
+        prospect = await self._compute_in_thread(work, "computing what would happen")
+        if prospect is None or self._cursor_context() != asked_at:
             return
 
         def read(go_on: bool | None) -> None:
@@ -200,13 +205,13 @@ class ViewActions(ClusterActions):
         if position + step < 0:
             self.warn("there is no earlier state")
             return
-        self.run_worker(self._travel(position + step), group="travel", exclusive=True)
+        self.run_worker(self._show_saved_input(position + step), group="travel", exclusive=True)
 
-    async def _travel(self, position: int) -> None:
+    async def _show_saved_input(self, position: int) -> None:
         view = self.view
         replay = view.watched.replay
         assert replay is not None
-        shot: Snapshot | None = await self._computed(lambda: replay.load(position), "reading the input")
+        shot: Snapshot | None = await self._compute_in_thread(lambda: replay.load(position), "reading the input")
         if shot is not None:
             view.show(shot, position)
             self.draw()

@@ -12,21 +12,21 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Label
 
-from hashell.client.confirming import Waiting, decision
+from hashell.client.confirming import UnconfirmedChange, read_decision
 from hashell.client.guard import Guard
 from hashell.client.source import LiveSource, Source
 from hashell.settings import NodeSettings
-from hashell.tui.consequences import Planned
-from hashell.tui.dialogs import BOX, TypeName
+from hashell.tui.consequences import PlannedChange
+from hashell.tui.dialogs import DIALOG_CSS, TypeName
 from hashell.tui.keyline import KeyLine
-from hashell.tui.typeahead import Asking
-from hashell.tui.wayin import Cut, cut_by
+from hashell.tui.typeahead import ConfirmationMixin
+from hashell.tui.wayin import Lockout, predict_lockout
 
 # Seconds that the user has to confirm the change.
 KEEP_SECONDS = 60.0
 # Within this many seconds of the deadline, even an unfinished change can be confirmed.
 _AT_LAST_SECONDS = 20.0
-_LOOK_SECONDS = 0.5
+_POLL_SECONDS = 0.5
 TOO_LATE = "too late: the change is being rolled back"
 _BACK = "The change was not confirmed, so it was rolled back."
 _STAYS, _GOES = "was confirmed, and stays", "was not confirmed in time, and is rolled back"
@@ -34,7 +34,7 @@ _KEPT = "It was confirmed on another node, and stays."
 _NOT_BACK = "The change was not confirmed, and the rollback failed. Check the cluster and undo it by hand."
 
 
-class WayBack:
+class PendingRollback:
     """A rollback that runs unless `keep` is called in time. `cut` describes the connection at risk.
 
     A confirmation before the change has taken effect proves nothing, because the connection may still break.
@@ -49,14 +49,16 @@ class WayBack:
         self._asking = asyncio.Lock()
 
     @classmethod
-    async def prepare(cls, source: LiveSource, cut: Cut) -> WayBack:
+    async def prepare(cls, source: LiveSource, cut: Lockout) -> PendingRollback:
         """Arm the automatic rollback of a change. Raises HashellError."""
         return cls(await asyncio.to_thread(Guard.arm, source, cut.before, cut.after, KEEP_SECONDS), cut.words)
 
     @classmethod
-    async def of(cls, planned: Planned, cib: etree._Element | None, source: Source | None) -> WayBack | None:
+    async def of(
+        cls, planned: PlannedChange, cib: etree._Element | None, source: Source | None
+    ) -> PendingRollback | None:
         """Arm a rollback if the change is reversible and would disconnect the user; otherwise return None."""
-        cut = await cut_by(planned.leaves, cib, source) if planned.returns else None
+        cut = await predict_lockout(planned.leaves, cib, source) if planned.returns else None
         return await cls.prepare(source, cut) if cut is not None and isinstance(source, LiveSource) else None
 
     @property
@@ -88,14 +90,14 @@ class WayBack:
         return self._stays
 
 
-class StillThere(Asking, ModalScreen[None]):
+class StillThere(ConfirmationMixin, ModalScreen[None]):
     """The countdown dialog that stays open until the user confirms a change or it is rolled back."""
 
-    DEFAULT_CSS = BOX.format(name="StillThere")
+    DEFAULT_CSS = DIALOG_CSS.format(name="StillThere")
     BINDINGS = [Binding("enter", "keep", "Keep"), Binding("escape", "leave", "Close")]
     is_asked_for = False
 
-    def __init__(self, back: WayBack) -> None:
+    def __init__(self, back: PendingRollback) -> None:
         super().__init__()
         self._back = back
         self._ended = ""
@@ -107,7 +109,7 @@ class StillThere(Asking, ModalScreen[None]):
             yield KeyLine(self._back.keys())
 
     def on_mount(self) -> None:
-        self.set_interval(_LOOK_SECONDS, self._look)
+        self.set_interval(_POLL_SECONDS, self._look)
 
     def _look(self) -> None:
         if not self._ended and (ended := self._back.ended()):
@@ -124,7 +126,7 @@ class StillThere(Asking, ModalScreen[None]):
     async def _keep(self) -> None:
         if await self._back.keep():
             self.notify("kept")
-            await _closed(self)
+            await _dismiss_when_on_top(self)
         else:
             self.notify(TOO_LATE, severity="warning")
 
@@ -136,11 +138,11 @@ class StillThere(Asking, ModalScreen[None]):
 class FromElsewhere(TypeName):
     """The dialog in which a user who reconnected through another node can confirm a change before its deadline."""
 
-    DEFAULT_CSS = BOX.format(name="FromElsewhere")
+    DEFAULT_CSS = DIALOG_CSS.format(name="FromElsewhere")
     is_asked_for = False
 
-    def __init__(self, settings: NodeSettings, change: Waiting) -> None:
-        super().__init__(f"Keep the change that was just made on {change.node}?", _effect_of(change), change.node)
+    def __init__(self, settings: NodeSettings, change: UnconfirmedChange) -> None:
+        super().__init__(f"Keep the change that was just made on {change.node}?", _countdown_text(change), change.node)
         self._settings, self._change = settings, change
 
     def on_mount(self) -> None:
@@ -149,19 +151,19 @@ class FromElsewhere(TypeName):
     async def _follow(self) -> None:
         decided = None
         while decided is None and self._change.seconds > 0:
-            self.query_one("#effect", Label).update(_effect_of(self._change))
-            await asyncio.sleep(_LOOK_SECONDS)
-            decided = await decision(self._settings, self._change)
+            self.query_one("#effect", Label).update(_countdown_text(self._change))
+            await asyncio.sleep(_POLL_SECONDS)
+            decided = await read_decision(self._settings, self._change)
         self.notify(f"the change on {self._change.node} {_STAYS if decided else _GOES}")
-        await _closed(self)
+        await _dismiss_when_on_top(self)
 
 
-async def _closed(question: StillThere | FromElsewhere) -> None:
+async def _dismiss_when_on_top(question: StillThere | FromElsewhere) -> None:
     """Dismiss a dialog as soon as it is the topmost screen."""
     while not question.is_current:
-        await asyncio.sleep(_LOOK_SECONDS)
+        await asyncio.sleep(_POLL_SECONDS)
     question.dismiss()
 
 
-def _effect_of(change: Waiting) -> str:
+def _countdown_text(change: UnconfirmedChange) -> str:
     return f"It cut a user's connection, perhaps yours. Rollback in {max(change.seconds, 0):.0f} s."

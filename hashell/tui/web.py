@@ -37,11 +37,11 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
         how = install_command("textual-serve")
         print(f"error: --web needs textual-serve; install it with: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
-    from hashell.tui.start import watched_by
+    from hashell.tui.start import targets_from_options
 
-    watched_by(options, source)  # report invalid sources here instead of in the browser
+    targets_from_options(options, source)  # report invalid sources here instead of in the browser
     token = os.environ.get("HASHELL_WEB_TOKEN") or secrets.token_urlsafe(24)
-    command = command_of(argv, options.actions or options.allow_shell)
+    command = monitor_command(argv, options.actions or options.allow_shell)
     server = guarded_server(command, options.host, options.port, token, options.public_url)
     print(
         f"the monitor is at {server.public_url}/?token={quote(token, safe='')}\n"
@@ -64,7 +64,7 @@ def _describe_access(options: argparse.Namespace) -> str:
     return "start, stop, move, delete and fence (--allow-shell allows editing and all commands)"
 
 
-def command_of(argv: list[str], actions: bool) -> str:
+def monitor_command(argv: list[str], actions: bool) -> str:
     """Return the command line of the monitor process that is started for each browser session."""
     kept: list[str] = []
     skip = False

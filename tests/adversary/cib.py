@@ -247,7 +247,7 @@ def _read(cib: etree._Element) -> None:
     options.Options.read(cib.find("configuration/crm_config"))
     read_configuration(cib, "n1", float(NOW))
     read_alerts(cib.find("configuration/alerts"), now)
-    acl.readable(cib, "alice", ("staff",))
+    acl.filter_readable(cib, "alice", ("staff",))
     Configuration(cib, parser=_parser()).show()
     everything = Display(
         detail=True,

@@ -20,11 +20,11 @@ from hashell.model.xmltext import compact, parse, pretty
 from hashell.ra.orphans import AgentRecord
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
-from hashell.stack.cib.storage import CibStorage, Folder
+from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.corosyncconf.keys import SECTIONS
 from hashell.stack.embedded import layout
 from hashell.stack.membership import daemon as membership
-from hashell.stack.membership.names import Names
+from hashell.stack.membership.names import NameResolver
 from hashell.stack.membership.storage import RingStorage
 from hashell.stack.schedulerd.inputs import InputStore
 from hashell.status.history.records import read_input
@@ -103,7 +103,7 @@ def _conf(section: str, key: str, value: str, folder: Path) -> None:
         lines += [f"{outer} {{", *([f"{inner} {{", line, "}"] if inner else [line]), "}"]
     settings.corosync_conf.parent.mkdir(parents=True)
     settings.corosync_conf.write_text("\n".join(lines) + "\n")
-    membership.load(settings, Names())
+    membership.load(settings, NameResolver())
 
 
 # -- settings ----------------------------------------------------------------------------------------------------
@@ -152,7 +152,7 @@ def _cib_folder(files: dict[str, bytes], folder: Path) -> None:
     names = {"cib-2.raw": sound.encode(), "cib-2.raw.sig": digest_v1(parse(sound)).encode(), "cib.last": b"3"}
     for name, content in {**names, **files}.items():
         (folder / name).write_bytes(content)
-    storage = CibStorage(Folder(folder), str(folder))
+    storage = CibStorage(CibDirectory(folder), str(folder))
     loaded = storage.load()
     network = Network("n1", documents={"n1": loaded.document}, status=loaded.status)
     client = network["n1"].client()
@@ -165,7 +165,7 @@ def _cib_folder(files: dict[str, bytes], folder: Path) -> None:
     assert changed is not newer
     document = network["n1"].core.document
     assert not [note for note in storage.save(document, "now") if note.code == "H315"], "it cannot be saved"
-    again = CibStorage(Folder(folder), str(folder)).load()
+    again = CibStorage(CibDirectory(folder), str(folder)).load()
     assert again.status == 0 and again.document.get("epoch") == document.get("epoch")
 
 

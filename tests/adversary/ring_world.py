@@ -85,7 +85,7 @@ class World:
             if target == source:
                 continue  # no machine takes packets with its own address from the network
             node = self.net.hosts[target].node
-            if node is None or not self.doors[target].admitted(data, address(source)):
+            if node is None or not self.doors[target].accepts_source(data, address(source)):
                 continue
             try:
                 self.net.apply(target, node.packet(data, address(source), self.net.now))
@@ -160,7 +160,7 @@ class World:
 
     def _say(self, node: int, text: bytes) -> None:
         def mcast(ring: RingNode) -> list[Effect]:
-            self.need(ring.room(), f"node {node} takes no messages")
+            self.need(ring.has_room(), f"node {node} takes no messages")
             return ring.cpg_mcast(1, text, self.net.now)
 
         self.net.do(node, mcast)

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.document import empty_cib
-from hashell.model.request.apply import CibRequest, Surroundings, perform, perform_query
+from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
@@ -31,10 +31,10 @@ class Manager:
     def asked(self, client: Client, request: Request) -> None:
         element = request.element
         if element.get("cib_op") == "register":
-            client.respond(request, messages.registered("c"))
+            client.respond(request, messages.registration_reply("c"))
             return
         reads = element.get("cib_op") == "cib_query"
-        done = (perform_query if reads else perform)(self.cib, CibRequest.of(element), Surroundings(primary=True))
+        done = (perform_query if reads else perform)(self.cib, CibRequest.of(element), RequestContext(primary=True))
         self.changes += not reads
         self.cib = done.document
         client.event(messages.reply(element, done.rc, done.output))

@@ -11,7 +11,7 @@ from typing import cast
 import pytest
 from lxml import etree
 
-from hashell.authoring.agents import ClusterAgents, info_of
+from hashell.authoring.agents import ClusterAgents, build_agent_info
 from hashell.client.cluster import Cluster
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import CommandFailed
@@ -32,7 +32,7 @@ FENCE = """<resource-agent name="fence_x"><parameters>
 
 
 def test_a_parameter_and_its_former_name_are_required_once() -> None:
-    known = info_of(parse_metadata(FENCE, "stonith:fence_x")).parameters
+    known = build_agent_info(parse_metadata(FENCE, "stonith:fence_x")).parameters
     assert {name: (p.required, p.former) for name, p in known.items()} == {
         "login": (False, ""),
         "username": (True, "login"),
@@ -53,7 +53,7 @@ def test_what_is_required_is_required_whatever_its_default(content: str, shown: 
         f'<resource-agent name="x"><parameters><parameter name="directory" required="1">{content}'
         '<shortdesc lang="en">mount point</shortdesc></parameter></parameters><actions/></resource-agent>'
     )
-    known = info_of(parse_metadata(text, "ocf:x:x")).parameters["directory"]
+    known = build_agent_info(parse_metadata(text, "ocf:x:x")).parameters["directory"]
     assert (known.required, known.default, known.short) == (True, shown, "mount point")
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.authoring.agenttexts import AgentTexts
+from hashell.authoring.agenttexts import MetadataCache
 from hashell.ra.agent import AgentId
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
@@ -26,7 +26,7 @@ async def test_an_agent_is_asked_once_until_it_changes(tmp_path: Path) -> None:
 
     async def asked(*, fresh: bool = False) -> int:
         """In a process of its own."""
-        registry = AgentRegistry.of(settings, texts=AgentTexts(tmp_path / "said", "here"))
+        registry = AgentRegistry.of(settings, texts=MetadataCache(tmp_path / "said", "here"))
         assert "Slow" in await registry.metadata_text(AGENT, fresh=fresh)
         return len(calls.read_text())
 
@@ -36,17 +36,17 @@ async def test_an_agent_is_asked_once_until_it_changes(tmp_path: Path) -> None:
 
 
 def test_nodes_that_answer_differently_are_kept_apart(tmp_path: Path) -> None:
-    AgentTexts(tmp_path, "node1")[AGENT] = SAID
-    assert AgentTexts(tmp_path, "node1").get(AGENT) == SAID
-    assert AgentTexts(tmp_path, "node2").get(AGENT) is None
+    MetadataCache(tmp_path, "node1")[AGENT] = SAID
+    assert MetadataCache(tmp_path, "node1").get(AGENT) == SAID
+    assert MetadataCache(tmp_path, "node2").get(AGENT) is None
 
 
 @pytest.mark.parametrize("harm", ["old", "half", "empty"])
 def test_what_is_old_or_half_written_counts_for_nothing(tmp_path: Path, harm: str) -> None:
-    AgentTexts(tmp_path, "here")[AGENT] = SAID
+    MetadataCache(tmp_path, "here")[AGENT] = SAID
     (file,) = tmp_path.iterdir()
     if harm == "old":
         os.utime(file, (0, time.time() - 2 * 86400))
     else:
         file.write_text(file.read_text()[:-5] if harm == "half" else "")
-    assert AgentTexts(tmp_path, "here").get(AGENT) is None
+    assert MetadataCache(tmp_path, "here").get(AGENT) is None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.fencing import lost_fencing
+from hashell.authoring.fencing import check_fencing_loss
 from tests.grammar.sentences.constraints import configured
 
 NODES = "node n1\nnode n2\n"
@@ -15,8 +15,8 @@ NODES = "node n1\nnode n2\n"
 )
 def test_the_last_device_that_goes(device: str) -> None:
     off = "property stonith-enabled=false\n"
-    (found,) = lost_fencing(configured(NODES + device + off), configured(NODES + off))
+    (found,) = check_fencing_loss(configured(NODES + device + off), configured(NODES + off))
     assert "power is the last fencing device" in found.text()
     stopped = device.replace("stonith:fence_x", "stonith:fence_x meta target-role=Stopped")
-    (found,) = lost_fencing(configured(NODES + device), configured(NODES + stopped))
+    (found,) = check_fencing_loss(configured(NODES + device), configured(NODES + stopped))
     assert "power is the last fencing device that is not stopped" in found.text()

@@ -70,7 +70,7 @@ def test_a_cluster_glue_plugin_is_found(tmp_path, monkeypatch):
     (tmp_path / "external").mkdir()
     (tmp_path / "external/ipmi").touch()
     monkeypatch.setattr(fence, "PLUGINS", tmp_path)
-    monkeypatch.setattr(nodeagents, "ask_others", ask_others)
+    monkeypatch.setattr(nodeagents, "run_on_other_nodes", ask_others)
     agents = nodeagents.NodeAgents({}, tmp_path)
     assert agents.holders("stonith", "", "external/ipmi") == ["node2"]
     assert agents.holders("stonith", "", "external/missing") == []

@@ -10,7 +10,7 @@ import pytest
 from hashell.authoring.nodefiles import NodeFiles
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.hosts import Host
-from hashell.grammar.checkfiles import absent_cards, absent_files
+from hashell.grammar.checkfiles import check_files_exist, check_interfaces_exist
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from tests.grammar.sentences.constraints import configured
@@ -49,29 +49,32 @@ primitive b ocf:hashell:webserver params docroot=/srv/disk/www
 primitive c ocf:hashell:webserver params docroot=/srv/there
 primitive d ocf:heartbeat:nginx params configfile=/etc/none
 """)
-    found = absent_files(config, config.objects(), lambda path, _runs: path == "/srv/there")
+    found = check_files_exist(config, config.objects(), lambda path, _runs: path == "/srv/there")
     assert [one.text() for one in found] == [
         "a: no node has its docroot /srv/www",
         "d: no node has its configfile /etc/none",
     ]
-    assert not list(absent_files(config, config.objects(), lambda _path, _runs: None))
+    assert not list(check_files_exist(config, config.objects(), lambda _path, _runs: None))
 
 
 def test_the_program_of_an_alert_can_be_run(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     program = tmp_path / "tell.sh"
     program.write_text("#!/bin/sh\n")
-    monkeypatch.setattr("hashell.authoring.nodefiles.ask_others", lambda _environ, _command: [])
+    monkeypatch.setattr("hashell.authoring.nodefiles.run_on_other_nodes", lambda _environ, _command: [])
     config = configured(f"alert tell {program}")
-    found = [one.message for one in absent_files(config, config.objects(), NodeFiles({}).has)]
+    found = [one.message for one in check_files_exist(config, config.objects(), NodeFiles({}).has)]
     assert found == [f"no node can run {program}, so nobody is told"]
     program.chmod(0o755)
-    assert not list(absent_files(config, config.objects(), NodeFiles({}).has))
+    assert not list(check_files_exist(config, config.objects(), NodeFiles({}).has))
 
 
 def test_a_card_that_no_node_has_is_told() -> None:
     config = configured("primitive vip IPaddr2 params ip=192.0.2.9 nic=eth9:web\nprimitive own IPaddr2 params nic=lo")
-    found = [one.message for one in absent_cards(config, config.objects(), lambda path, _runs: path.endswith("/lo"))]
+    found = [
+        one.message
+        for one in check_interfaces_exist(config, config.objects(), lambda path, _runs: path.endswith("/lo"))
+    ]
     assert found == ["no node has a network card named eth9"]
-    assert not list(absent_cards(config, config.objects(), lambda _path, _runs: None))
+    assert not list(check_interfaces_exist(config, config.objects(), lambda _path, _runs: None))
     made = configured("primitive vip IPaddr2 params nic=eth9\nprimitive card ocf:heartbeat:iface-vlan")
-    assert not list(absent_cards(made, made.objects(), lambda _path, _runs: False))
+    assert not list(check_interfaces_exist(made, made.objects(), lambda _path, _runs: False))

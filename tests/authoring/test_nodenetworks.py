@@ -9,7 +9,7 @@ import pytest
 
 from hashell.authoring.nodenetworks import NodeNetworks
 from hashell.client.diagnostics import CommandFailed
-from hashell.client.hosts import Host, this_machine
+from hashell.client.hosts import Host, local_hostname
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 
@@ -64,5 +64,5 @@ def test_addresses_that_nodes_have_for_themselves(monkeypatch: pytest.MonkeyPatc
     conf.write_text("nodelist {\n node {\n name: there\n nodeid: 2\n ring0_addr: 10.1.2.3\n }\n}\n")
     monkeypatch.setattr("hashell.authoring.nodenetworks.NodeSettings", lambda: NodeSettings(corosync_conf=conf))
     networks = NodeNetworks({})
-    assert networks.owner_of("192.0.2.2") == this_machine() and networks.owner_of("10.1.2.3") == "there"
+    assert networks.owner_of("192.0.2.2") == local_hostname() and networks.owner_of("10.1.2.3") == "there"
     assert networks.owner_of("192.0.2.20") == networks.owner_of("192.0.2.0") == ""

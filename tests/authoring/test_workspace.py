@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.diagnostics import NotCommitted
-from hashell.authoring.workspace import Choices, Workspace
+from hashell.authoring.workspace import Workspace, WorkspaceOptions
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Conflict
 from hashell.grammar.apply import Mode
@@ -45,7 +45,7 @@ def path(tmp_path: Path) -> Path:
     return path
 
 
-def open_workspace(path: Path, user: User, choices: Choices | None = None) -> Workspace:
+def open_workspace(path: Path, user: User, choices: WorkspaceOptions | None = None) -> Workspace:
     return Workspace(Connection(lambda: {"CIB_file": str(path)}), user, choices)
 
 
@@ -68,7 +68,7 @@ def test_a_change_is_written_planned_checked_and_committed(path: Path) -> None:
 @pytest.mark.parametrize(("insists", "forced"), [(False, False), (True, False), (False, True)])
 def test_an_error_holds_up_who_does_not_insist(path: Path, insists: bool, forced: bool) -> None:
     user = User(insists)
-    space = open_workspace(path, user, Choices(forced=forced))
+    space = open_workspace(path, user, WorkspaceOptions(forced=forced))
     write(space, "primitive new ocf:pacemaker:Dummy params nonsense=1")
     if insists or forced:
         assert space.commit()
@@ -153,7 +153,7 @@ def test_stars_are_no_secret(path: Path) -> None:
 
 def test_relaxed_errors_are_told_and_hold_nobody_up(path: Path) -> None:
     user = User()
-    space = open_workspace(path, user, Choices(relaxed=True))
+    space = open_workspace(path, user, WorkspaceOptions(relaxed=True))
     write(space, "primitive new ocf:pacemaker:Dummy params nonsense=1")
     assert space.commit() and any("nonsense" in text for text in user.told) and not user.asked
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.authoring.yielding import without_changes_of
-from hashell.model.threeway import merge, same
+from hashell.authoring.yielding import revert_resources
+from hashell.model.threeway import are_elements_equal, merge
 
 
 def cib(resources: str) -> etree._Element:
@@ -24,20 +24,20 @@ def test_a_group_is_theirs_as_a_whole() -> None:
     base = cib(alone("d1") + alone("d2") + alone("d3") + group("vip", "srv"))
     mine = cib(alone("d1") + alone("d3") + group("d2", "vip", "srv"))
     theirs = cib(alone("d1") + alone("d2") + alone("d3") + group("vip", "srv", "nn"))
-    yielded = without_changes_of(["web"], base, mine)
-    assert same(yielded, base)
-    assert same(merge(base, yielded, theirs, {"web": False}).root, theirs)
+    yielded = revert_resources(["web"], base, mine)
+    assert are_elements_equal(yielded, base)
+    assert are_elements_equal(merge(base, yielded, theirs, {"web": False}).root, theirs)
 
 
 def test_what_is_new_in_it_stays_by_itself_and_what_was_taken_out_is_back() -> None:
     base = cib(group("vip", "srv"))
     mine = cib(group("new", "vip") + alone("srv", "Stateful"))
-    assert same(
-        without_changes_of(["web", "unknown"], base, mine),
+    assert are_elements_equal(
+        revert_resources(["web", "unknown"], base, mine),
         cib(f'<group id="web">{alone("vip")}{alone("srv", "Stateful")}</group>{alone("new")}'),
     )
 
 
 def test_a_primitive_is_as_it_was() -> None:
     base, mine = cib(group("vip", "srv")), cib(f'<group id="web">{alone("srv")}{alone("vip", "Stateful")}</group>')
-    assert same(without_changes_of(["vip"], base, mine), cib(group("srv", "vip")))
+    assert are_elements_equal(revert_resources(["vip"], base, mine), cib(group("srv", "vip")))

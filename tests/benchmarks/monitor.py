@@ -20,7 +20,7 @@ from rich.table import Table
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.live.reader import Reader
 from hashell.tui.app import Monitor
-from hashell.tui.sources import Watched
+from hashell.tui.sources import MonitorTarget
 
 NODES, INSTANCES, UPDATES = 32, 2_000, 50
 SECONDS = 20.0
@@ -155,7 +155,7 @@ async def _measure() -> tuple[float, list[float], list[float], list[float]]:
     async def connect() -> _Busy:
         return busy
 
-    app = _Timed([Watched("big", connect, None)])
+    app = _Timed([MonitorTarget("big", connect, None)])
     app.redraws, app.costs = [], []
     async with app.run_test(size=(200, 60)) as pilot:
         while not app.redraws:

@@ -24,8 +24,8 @@ from hashell.stack.effects import CancelTimer, Effect, KillRun, ReplyClient, Run
 from hashell.stack.lrmd.core import Executor
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
-from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, marked, number_of
-from hashell.stack.wire.remote.stream import RemoteStream, serve_with
+from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, number_of, with_remote_header
+from hashell.stack.wire.remote.stream import RemoteStream, make_server_factory
 
 _OK, _NOT_RUNNING = 0, 7
 
@@ -50,7 +50,7 @@ class RemoteNode:
 
     async def start(self) -> None:
         loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(serve_with(self._tls, self._came), *self._place)
+        self._server = await loop.create_server(make_server_factory(self._tls, self._came), *self._place)
 
     async def lose(self) -> None:
         """The power is gone."""
@@ -97,9 +97,9 @@ class RemoteNode:
     def _perform(self, effects: list[Effect]) -> None:
         for effect in effects:
             if isinstance(effect, ReplyClient) and (stream := self._streams.get(effect.client_id)):
-                stream.send(marked(effect.element, REPLY, effect.request_id))
+                stream.send(with_remote_header(effect.element, REPLY, effect.request_id))
             elif isinstance(effect, SendEvent) and (stream := self._streams.get(effect.client_id)):
-                stream.send(marked(effect.element, NOTIFY))
+                stream.send(with_remote_header(effect.element, NOTIFY))
             elif isinstance(effect, RunAgent):
                 asyncio.get_running_loop().call_soon(self._run, self._executor, effect)
             elif isinstance(effect, SetTimer):
@@ -150,11 +150,11 @@ class Fleet:
             await node.start()
         reader = asyncio.StreamReader()
         await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
-        async with await asyncio.start_server(self._obey, *self._place):
+        async with await asyncio.start_server(self._dispatch, *self._place):
             print("ready", flush=True)
-            await self._obey(reader)
+            await self._dispatch(reader)
 
-    async def _obey(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter | None = None) -> None:
+    async def _dispatch(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter | None = None) -> None:
         while line := await reader.readline():
             verb, name = line.decode().split()
             await self._nodes[name].lose()

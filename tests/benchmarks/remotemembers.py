@@ -18,7 +18,7 @@ from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
 from hashell.stack.embedded import EmbeddedCluster, layout
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.marked import marked_processes
 from tests.benchmarks import memory
 from tests.lab.harness import peerlab
@@ -102,7 +102,7 @@ class Embedded:
 
     def fleet(self) -> tuple[list[str], dict[str, str]]:
         words = (self.address, str(self.port), str(self._key))
-        return [*python_command("tests.benchmarks.remotefleet"), *words], with_our_code(os.environ)
+        return [*python_command("tests.benchmarks.remotefleet"), *words], with_hashell_pythonpath(os.environ)
 
     async def load(self, text: str) -> None:
         script = self._cluster.base / "bench.crm"

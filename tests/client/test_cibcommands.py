@@ -7,9 +7,9 @@ import random
 import pytest
 from lxml import etree
 
-from hashell.client.cibcommands import CibCommand, cib_commands, partly_seen
+from hashell.client.cibcommands import CibCommand, cib_commands, is_acl_filtered
 from hashell.model.document import CallOption
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.xmltext import compact, parse
 from tests.model.randomcib import BASE, mutate
 from tests.status.clusters import cluster
@@ -20,7 +20,7 @@ ANY = BASE.replace("pacemaker-4.0", "none")
 def carried_out(cib: etree._Element, parts: list[CibCommand]) -> etree._Element:
     for part in parts:
         request = CibRequest(part.op, part.section, part.options, part.data, user="root")
-        outcome = perform(cib, request, Surroundings())
+        outcome = perform(cib, request, RequestContext())
         assert outcome.rc == 0, (part, outcome.rc)
         cib = outcome.document
     return cib
@@ -95,5 +95,5 @@ def test_random_changes(seed: int) -> None:
 
 
 def test_whose_root_is_hidden_is_seen_in_part() -> None:
-    assert not partly_seen(cluster())
-    assert partly_seen(parse("<cib><configuration/></cib>"))
+    assert not is_acl_filtered(cluster())
+    assert is_acl_filtered(parse("<cib><configuration/></cib>"))

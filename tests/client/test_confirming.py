@@ -7,7 +7,15 @@ import time
 import pytest
 
 from hashell.client import confirming
-from hashell.client.confirming import Waiting, announce, answer, decision, is_kept, keep, waiting
+from hashell.client.confirming import (
+    UnconfirmedChange,
+    announce,
+    confirm_change,
+    is_change_confirmed,
+    list_unconfirmed,
+    publish_decision,
+    read_decision,
+)
 from hashell.settings import NodeSettings
 
 HERE, THERE = NodeSettings(name="node1"), NodeSettings(name="node2")
@@ -38,33 +46,33 @@ def notes(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     return known
 
 
-async def announced() -> Waiting:
+async def announced() -> UnconfirmedChange:
     await announce(HERE, "x", time.time() + 3600)
-    [change] = await waiting(THERE)
-    assert change.node == "node1" and await decision(THERE, change) is None
+    [change] = await list_unconfirmed(THERE)
+    assert change.node == "node1" and await read_decision(THERE, change) is None
     return change
 
 
 async def test_nobody_answers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(confirming, "_ANSWER_SECONDS", 0.0)
-    assert await keep(THERE, await announced()) is None
-    assert await is_kept(HERE, "x") and not await waiting(THERE)
+    assert await confirm_change(THERE, await announced()) is None
+    assert await is_change_confirmed(HERE, "x") and not await list_unconfirmed(THERE)
 
 
 @pytest.mark.parametrize("stays", [True, False])
 async def test_the_way_back_answers(monkeypatch: pytest.MonkeyPatch, stays: bool) -> None:
-    change, usual = await announced(), confirming.decision
+    change, usual = await announced(), confirming.read_decision
 
-    async def answered_meanwhile(settings: NodeSettings, about: Waiting) -> bool | None:
-        if await is_kept(HERE, "x"):
-            await answer(HERE, "x", stays=stays)
+    async def answered_meanwhile(settings: NodeSettings, about: UnconfirmedChange) -> bool | None:
+        if await is_change_confirmed(HERE, "x"):
+            await publish_decision(HERE, "x", stays=stays)
         return await usual(settings, about)
 
-    monkeypatch.setattr(confirming, "decision", answered_meanwhile)
-    assert await keep(THERE, change) is stays
+    monkeypatch.setattr(confirming, "read_decision", answered_meanwhile)
+    assert await confirm_change(THERE, change) is stays
 
 
 async def test_a_word_changes_no_decision(notes: dict[str, str]) -> None:
     change = await announced()
-    await answer(HERE, "x", stays=False)
-    assert await keep(THERE, change) is False and notes["node1"] == "x back"
+    await publish_decision(HERE, "x", stays=False)
+    assert await confirm_change(THERE, change) is False and notes["node1"] == "x back"

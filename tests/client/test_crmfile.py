@@ -12,7 +12,7 @@ from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import objects
 from hashell.model.diagnostics import HashellError
-from hashell.model.readable import fault
+from hashell.model.readable import find_limit_violation
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import pretty
 from tests.status.clusters import cluster
@@ -60,6 +60,6 @@ async def test_the_version_of_a_drawing_is_one_that_others_can_count_on_from(tmp
         path.write_text(TEXT)
         os.utime(path, (seconds, seconds))
         cib = await (await open_cluster(FileSource(path))).cib()
-        assert not fault(cib)
+        assert not find_limit_violation(cib)
         versions.append(CibVersion.of(cib))
     assert versions == sorted(set(versions)), "what was written later is newer"

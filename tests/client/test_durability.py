@@ -15,10 +15,10 @@ from hashell.client.source import LiveSource
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
-from hashell.shell.execute import guarded
+from hashell.shell.execute import run_reporting_errors
 from hashell.shell.session import Session
-from hashell.stack.cib.storage import Folder
-from hashell.status.board.beside import Beside
+from hashell.stack.cib.storage import CibDirectory
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
@@ -41,7 +41,7 @@ def full_disk(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_arguments: object) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(Folder, "write_new", refuse)
+    monkeypatch.setattr(CibDirectory, "write_new", refuse)
 
 
 def adding(name: str):
@@ -58,7 +58,7 @@ async def run_two_steps(cluster: LiveCluster, *, terminal: bool = False) -> tupl
             session.connection.change(adding(name))
         return ExitCode.OK
 
-    code = await asyncio.to_thread(guarded, session, work)
+    code = await asyncio.to_thread(run_reporting_errors, session, work)
     session.close()
     return code, (await cluster.newest()).xpath("//primitive/@id")
 
@@ -78,7 +78,7 @@ async def test_terminal_without_quorum_is_asked_once(cluster, monkeypatch, answe
 @pytest.mark.usefixtures("full_disk")
 async def test_command_on_a_full_disk_runs_all_steps_and_then_fails(cluster):
     assert await run_two_steps(cluster) == (ExitCode.CANTCREAT, ["a", "b"])
-    board = build_board(await cluster.cib(), Beside(storage=await cluster.storage_reports()))
+    board = build_board(await cluster.cib(), DaemonState(storage=await cluster.storage_reports()))
     assert any(os.strerror(errno.ENOSPC) in problem.what for problem in problems_of(board))
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client import elsewhere
-from hashell.client.elsewhere import end_of_fencing
+from hashell.client.elsewhere import wait_for_fencing_result
 from hashell.client.fencing import FencingEvent
 from hashell.client.live import LiveCluster
 from hashell.client.source import LiveSource
@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.tui.action import Action
-from hashell.tui.operator import ClusterOperator
+from hashell.tui.operator import ClusterChangeExecutor
 
 
 async def test_a_user_fences_the_node_that_he_talks_to(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -27,11 +27,11 @@ async def test_a_user_fences_the_node_that_he_talks_to(tmp_path: Path, monkeypat
     await cluster.start()
     try:
         first, second = (LiveSource(cluster.node_settings(name)) for name in ("node1", "node2"))
-        await ClusterOperator(second).run("cluster wait_for_startup")
+        await ClusterChangeExecutor(second).run("cluster wait_for_startup")
         other = await LiveCluster.open(second)
         assert await other.wait_idle(60)
         asked = time.time()
-        await ClusterOperator(first).carry_out(Action("fence", "node1"))
+        await ClusterChangeExecutor(first).carry_out(Action("fence", "node1"))
         await other.fence("node1", asked=asked)  # of somebody who thought about it until now
         assert [event.state for event in await other.fencing_history("node1")] == ["success"]
         await other.close()
@@ -47,7 +47,7 @@ def events(monkeypatch: pytest.MonkeyPatch) -> list[FencingEvent]:
     async def tell(_settings: NodeSettings, _node: str) -> list[FencingEvent]:
         return told
 
-    monkeypatch.setattr(elsewhere, "neighbours", lambda settings: [LiveSource(settings)])
+    monkeypatch.setattr(elsewhere, "running_peers", lambda settings: [LiveSource(settings)])
     monkeypatch.setattr(elsewhere, "_others", lambda settings: [settings])
     monkeypatch.setattr(elsewhere, "_events", tell)
     return told
@@ -61,10 +61,10 @@ def event(state: str, when: float, client: str = "") -> FencingEvent:
 async def test_only_the_end_of_the_own_request_counts(events: list[FencingEvent]) -> None:
     now = time.time()
     events += [event("pending", 0), event("success", now - 90), event("success", now, "crmd.1"), event("failed", now)]
-    found = await end_of_fencing(NodeSettings(name="node1"), "node1", "hashell", now - 5)
+    found = await wait_for_fencing_result(NodeSettings(name="node1"), "node1", "hashell", now - 5)
     assert found.reason == "it is failed"
 
 
 async def test_who_cannot_ask_anybody_is_not_told_that_it_failed() -> None:
     with pytest.raises(HashellError, match="nobody here knows how the fencing of node1 ended"):
-        await end_of_fencing(NodeSettings(name="node1"), "node1", "hashell", 0.0)
+        await wait_for_fencing_result(NodeSettings(name="node1"), "node1", "hashell", 0.0)

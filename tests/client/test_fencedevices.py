@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.fencedevices import device_like_others, fencing_of_nodes, monitored, waiting_for_a_device
+from hashell.client.fencedevices import (
+    fencing_of_nodes,
+    find_unfenceable_nodes,
+    latest_device_result,
+    suggest_device_command,
+)
 from tests.grammar.sentences.constraints import configured
 
 DEVICES = """\
@@ -51,16 +56,16 @@ def test_the_newest_monitor_counts() -> None:
         f'<cib><status><node_state uname="node1"><lrm><lrm_resources><lrm_resource id="power">{operations}'
         "</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
     )
-    result = monitored(cib, "power")
+    result = latest_device_result(cib, "power")
     assert result is not None and (result.good, result.since, result.node) == (False, 20, "node1")
-    assert monitored(cib, "other") is None
+    assert latest_device_result(cib, "other") is None
 
 
 def test_nodes_that_only_a_stopped_device_could_fence_are_known() -> None:
-    assert not waiting_for_a_device(configured(DEVICES).root)
+    assert not find_unfenceable_nodes(configured(DEVICES).root)
     alone = DEVICES.replace("primitive asked stonith:fence_y\n", "")
-    assert waiting_for_a_device(configured(alone).root) == {"node2": "held"}
-    assert not waiting_for_a_device(configured(f"{alone}property stonith-watchdog-timeout=10s\n").root)
+    assert find_unfenceable_nodes(configured(alone).root) == {"node2": "held"}
+    assert not find_unfenceable_nodes(configured(f"{alone}property stonith-watchdog-timeout=10s\n").root)
 
 
 def test_a_node_that_no_device_is_for_is_known() -> None:
@@ -68,22 +73,22 @@ def test_a_node_that_no_device_is_for_is_known() -> None:
     named = "primitive power stonith:fence_x params pcmk_host_list=node1 ip=192.0.2.1 password=s3cret ssl_insecure=1\n"
     nodes = "node 1: node1\nnode 4: node4\n"
     lacking = configured(nodes + named).root
-    assert waiting_for_a_device(lacking) == {"node4": ""}
-    command = device_like_others(lacking, "node4")
+    assert find_unfenceable_nodes(lacking) == {"node4": ""}
+    command = suggest_device_command(lacking, "node4")
     assert command == (
         "configure primitive power-node4 stonith:fence_x params pcmk_host_list=node4 ip=IP password=PASSWORD "
         "ssl_insecure=1"
     )
-    assert not waiting_for_a_device(configured(nodes + named + "primitive all stonith:fence_y\n").root)
-    assert not waiting_for_a_device(configured(nodes + named.replace("=node1", '="node1 node4"')).root)
+    assert not find_unfenceable_nodes(configured(nodes + named + "primitive all stonith:fence_y\n").root)
+    assert not find_unfenceable_nodes(configured(nodes + named.replace("=node1", '="node1 node4"')).root)
     levels = "primitive all stonith:fence_y\nfencing_topology node4: gone\n"
-    assert waiting_for_a_device(configured(nodes + named + levels).root) == {"node4": ""}
-    assert not waiting_for_a_device(configured(nodes).root), "that there is none at all is told as such"
+    assert find_unfenceable_nodes(configured(nodes + named + levels).root) == {"node4": ""}
+    assert not find_unfenceable_nodes(configured(nodes).root), "that there is none at all is told as such"
 
 
 def test_a_device_for_several_nodes_is_to_be_edited() -> None:
     shared = 'node 4: node4\nprimitive power stonith:fence_x params pcmk_host_map="node1:1;node2:2"\n'
-    assert device_like_others(configured(shared).root, "node4") == "configure edit power"
+    assert suggest_device_command(configured(shared).root, "node4") == "configure edit power"
 
 
 def test_only_pacemaker_fences_a_remote_node_by_watchdog():

@@ -8,21 +8,21 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.fencedevices import hanging_on_failed
-from hashell.client.fencereach import Lack, device_users, lacks
+from hashell.client.fencedevices import find_nodes_with_failed_fencing
+from hashell.client.fencereach import FencingGap, device_users, find_fencing_gaps
 from hashell.client.file import CibFile
 from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.edit.placement import ban
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.live.reader import Reader
 from hashell.status.moving import Move
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.leaving import bared_by_stop
+from hashell.status.simulation.leaving import fencing_warnings_for_stop
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import Loss, Survival
@@ -31,7 +31,7 @@ from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
 from hashell.tui.consequences import forecast_command
-from hashell.tui.studio.around import fencing_now
+from hashell.tui.studio.around import describe_fencing
 from tests.grammar.sentences.constraints import configured
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
@@ -47,7 +47,7 @@ primitive f stonith:fence_x params pcmk_host_list=node1
 """
 SPARE = "primitive spare stonith:fence_x params pcmk_host_list=node1\n"
 OFF_2, OFF_3 = "location off2 f -inf: node2\n", "location off3 f -inf: node3\n"
-BARRED = {"node1": Lack("f", barred=True)}
+BARRED = {"node1": FencingGap("f", barred=True)}
 
 
 def running(text: str, *lost: str) -> etree._Element:
@@ -80,7 +80,7 @@ def running(text: str, *lost: str) -> etree._Element:
         pytest.param(OFF_2 + OFF_3 + "fencing_topology node1: gone f\n", BARRED, id="a level without its device"),
         pytest.param(
             SPARE.replace("\n", " meta target-role=Stopped\n") + "fencing_topology node1: f,spare\n",
-            {"node1": Lack("spare")},
+            {"node1": FencingGap("spare")},
             id="half a level is stopped",
         ),
         pytest.param(OFF_2 + OFF_3 + "property stonith-watchdog-timeout=10s\n", {}, id="a watchdog"),
@@ -89,9 +89,9 @@ def running(text: str, *lost: str) -> etree._Element:
         ),
     ],
 )
-def test_a_device_is_of_use_where_the_fencers_say(text: str, expected: dict[str, Lack]) -> None:
+def test_a_device_is_of_use_where_the_fencers_say(text: str, expected: dict[str, FencingGap]) -> None:
     root = running(text)
-    assert lacks(root) == expected
+    assert find_fencing_gaps(root) == expected
     theirs = {name for name in NODES if any(spec.id == "f" for spec in read_configuration(root, name, 0).devices)}
     assert device_users(root, 0).get("f", set(NODES)) == theirs
 
@@ -99,24 +99,26 @@ def test_a_device_is_of_use_where_the_fencers_say(text: str, expected: dict[str,
 def test_a_device_that_the_cluster_starts_by_a_status_attribute_is_of_use() -> None:
     root = running("location r f rule -inf: not_defined pingd or pingd lte 0\n")
     set_transient(root, "node1", "pingd", "100")
-    assert lacks(root) == BARRED
+    assert find_fencing_gaps(root) == BARRED
     set_transient(root, "node2", "pingd", "100")
-    assert not lacks(root)
+    assert not find_fencing_gaps(root)
 
 
 def test_it_depends_on_who_is_up() -> None:
     root = running(OFF_2)
-    assert not lacks(root)
-    assert lacks(as_if_down(root, ["node3"])) == BARRED
-    assert not lacks(as_if_down(root, ["node1", "node3"])), "nobody wants to fence what has stopped"
-    assert not lacks(as_if_down(root, ["node2", "node3"])), "nobody is there who could miss it"
+    assert not find_fencing_gaps(root)
+    assert find_fencing_gaps(as_if_down(root, ["node3"])) == BARRED
+    assert not find_fencing_gaps(as_if_down(root, ["node1", "node3"])), "nobody wants to fence what has stopped"
+    assert not find_fencing_gaps(as_if_down(root, ["node2", "node3"])), "nobody is there who could miss it"
 
 
 def test_the_stop_of_the_last_node_that_may_use_a_device_is_warned_of() -> None:
-    (told,) = bared_by_stop(running(OFF_2), ["node3"])
+    (told,) = fencing_warnings_for_stop(running(OFF_2), ["node3"])
     assert told.message.startswith("nobody can fence node1 any more, as no other node that is up may use f")
-    assert not bared_by_stop(running(OFF_2), ["node2"]) and not bared_by_stop(running(OFF_2), ["node1", "node3"])
-    assert not bared_by_stop(running(OFF_2 + "property stonith-enabled=false\n"), ["node3"])
+    assert not fencing_warnings_for_stop(running(OFF_2), ["node2"]) and not fencing_warnings_for_stop(
+        running(OFF_2), ["node1", "node3"]
+    )
+    assert not fencing_warnings_for_stop(running(OFF_2 + "property stonith-enabled=false\n"), ["node3"])
 
 
 def test_a_rule_with_a_date_is_judged_by_the_day_in_question() -> None:
@@ -233,27 +235,27 @@ def with_a_failed_device(cib_file: Path, text: str = "") -> etree._Element:
 
 
 def test_who_stops_the_last_device_that_works_is_told(hashell: Hashell, cib_file: Path) -> None:
-    assert fencing_now(with_a_failed_device(cib_file, SPARE)).startswith("Every node has")
+    assert describe_fencing(with_a_failed_device(cib_file, SPARE)).startswith("Every node has")
     assert "each node has a fencing device" in hashell("cluster", "health").out
     assert "fencing of node1 now depends on f, which has failed" in hashell("resource", "stop", "spare").err
-    assert fencing_now(etree.parse(cib_file).getroot()) == "Fencing of node1 is in doubt: f failed."
+    assert describe_fencing(etree.parse(cib_file).getroot()) == "Fencing of node1 is in doubt: f failed."
     assert "each node has a fencing device" not in hashell("cluster", "health").out
     assert "depends on" not in hashell("resource", "stop", "rest").err
 
 
 def test_a_device_that_runs_well_has_not_failed_whatever_happened_elsewhere_since(cib_file: Path) -> None:
     root = with_a_failed_device(cib_file)
-    assert hanging_on_failed(root) == {"node1": "f"}
+    assert find_nodes_with_failed_fencing(root) == {"node1": "f"}
     well = root.find("status/node_state[@uname='node2']//lrm_resource[@id='f']/lrm_rsc_op")
     well.attrib.update({"rc-code": "0", "last-rc-change": "-1"})
-    assert not hanging_on_failed(root)
+    assert not find_nodes_with_failed_fencing(root)
 
 
 def test_nor_has_one_that_is_just_being_started(cib_file: Path) -> None:
     root = with_a_failed_device(cib_file)
     for start in root.iterfind(".//lrm_resource[@id='f']/lrm_rsc_op"):
         start.attrib.update({"rc-code": "193", "op-status": "-1"})
-    assert not hanging_on_failed(root)
+    assert not find_nodes_with_failed_fencing(root)
 
 
 def test_why_names_the_stopped_device_that_a_lost_node_waits_for() -> None:
@@ -287,7 +289,7 @@ def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_run
 
 @pytest.mark.parametrize(("node", "told"), [("node3", 1), ("node2", 0)])
 def test_the_monitor_foresees_that_a_stop_takes_the_last_who_may_fence(node: str, told: int) -> None:
-    said = forecast_command(f"cluster stop {node}", meaning_of(["cluster", "stop", node]), running(OFF_2))
+    said = forecast_command(f"cluster stop {node}", classify_command(["cluster", "stop", node]), running(OFF_2))
     assert sum(line.startswith("nobody can fence node1 any more") for line in said) == told
 
 
@@ -336,7 +338,7 @@ def test_commit_and_health_report_unfenceable_nodes(
     Path("new.crm").write_text(f"{text}\nproperty stonith-enabled=true\n")
     commit = hashell("-F", "configure", "load", "update", "new.crm")
     assert commit.code == 0, commit
-    assert list(lacks(etree.parse(cib_file).getroot())) == nodes
+    assert list(find_fencing_gaps(etree.parse(cib_file).getroot())) == nodes
     health = hashell("cluster", "health").out
     assert ("each node has a fencing device" in health) == (not nodes)
     if nodes:

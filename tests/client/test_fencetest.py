@@ -11,7 +11,7 @@ from typing import cast
 
 import pytest
 
-from hashell.client.fencequestion import ask_in_cluster
+from hashell.client.fencequestion import probe_device_in_cluster
 from hashell.client.fencetest import ask_device
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
@@ -80,8 +80,8 @@ async def test_the_device_of_an_embedded_cluster(tmp_path: Path) -> None:
         while test is None or not test.known:  # the node is starting, or its fencer has not read the configuration yet
             await asyncio.sleep(0.05)
             with contextlib.suppress(HashellError):
-                test = await ask_in_cluster(source, "fencing", "node1", os.environ)
+                test = await probe_device_in_cluster(source, "fencing", "node1", os.environ)
         assert test.good, test.text
-        assert not (await ask_in_cluster(source, "nothing", "node1", os.environ)).known
+        assert not (await probe_device_in_cluster(source, "nothing", "node1", os.environ)).known
     finally:
         await cluster.kill_node("node1")

@@ -49,10 +49,10 @@ class Away:
 async def test_it_is_tried_until_the_cluster_answers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     there = Away()
     monkeypatch.setattr(guard, "open_cluster", there.open)
-    monkeypatch.setattr(guard, "_AGAIN_SECONDS", 0.0)
+    monkeypatch.setattr(guard, "_RETRY_SECONDS", 0.0)
     after = there.cib.root
     change = change_between(cluster(), after, "1", 1.0, "")
-    await guard._take_back(LiveSource(NodeSettings(name="node1")), change)
+    await guard._roll_back(LiveSource(NodeSettings(name="node1")), change)
     assert there.asked == 3 and there.cib.root.find(".//primitive[@id='new']") is None
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import other_host
+from hashell.client.hosts import parse_ssh_host
 from hashell.deploy.ring.quorumdevice import strip_login
 from hashell.model.diagnostics import HashellError
 
@@ -27,14 +27,14 @@ def fake_programs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize(("word", "via"), [("h", ""), ("root@h", ""), ("admin@h", "sudo")])
 def test_commands_run_under_the_named_login(word: str, via: str) -> None:
-    host = other_host(word)
+    host = parse_ssh_host(word)
     result = host.run('echo "$LOGIN,$VIA"; cat; exit 3', b"it's")
     assert (host.name, result.returncode, result.stdout.decode()) == ("h", 3, f"{word},{via}\nit's")
 
 
 def test_a_refusal_by_sudo_is_not_taken_for_a_missing_file(tmp_path: Path) -> None:
     with pytest.raises(HashellError) as caught:
-        other_host("guest@h").read_optional(tmp_path / "ssh")
+        parse_ssh_host("guest@h").read_optional(tmp_path / "ssh")
     assert caught.value.diagnostics[0].stable_reason() == "permission-denied"
 
 

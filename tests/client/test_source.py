@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.source import FileSource, LiveSource, embedded_nodes, find_source, is_running, shadow_folder
+from hashell.client.source import FileSource, LiveSource, embedded_nodes, find_source, is_running, shadow_directory
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.wire.ipc.frame import abstract_address
 
 
@@ -71,7 +71,7 @@ def test_the_nodes_of_a_real_cluster_are_reached_through_this_machine(
     monkeypatch.setattr("hashell.client.source.NodeSettings", lambda: here)
     env = {"HASHELL_EMBEDDED_DIR": str(tmp_path)}
     assert find_source(env, "paris1") == LiveSource(here)  # nothing is known: whoever connects says so
-    here.corosync_conf.write_text(new_text("c", {"paris1": "10.0.0.1", "paris2": "10.0.0.2"}))
+    here.corosync_conf.write_text(generate_corosync_conf("c", {"paris1": "10.0.0.1", "paris2": "10.0.0.2"}))
     assert find_source(env, "paris2") == LiveSource(here)
     with pytest.raises(HashellError, match="nodes: paris1 paris2"):
         find_source(env, "rome1")
@@ -100,9 +100,9 @@ def test_broken_settings_are_left_out(tmp_path: Path) -> None:
 def test_shadows_are_where_the_originals_tools_have_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hashell.client.source.NodeSettings", lambda: NodeSettings(state_dir=tmp_path))
     monkeypatch.setattr("os.geteuid", lambda: 0)
-    assert shadow_folder({"HOME": "/root"}) == Path("/root/.cib")  # no Pacemaker there
+    assert shadow_directory({"HOME": "/root"}) == Path("/root/.cib")  # no Pacemaker there
     (tmp_path / "cib").mkdir()
-    assert shadow_folder({"HOME": "/root"}) == tmp_path / "cib"
+    assert shadow_directory({"HOME": "/root"}) == tmp_path / "cib"
     monkeypatch.setattr("os.geteuid", lambda: 1000)
-    assert shadow_folder({"HOME": "/home/eve"}) == Path("/home/eve/.cib")
-    assert shadow_folder({"HOME": "/home/eve", "CIB_shadow_dir": "/d"}) == Path("/d")
+    assert shadow_directory({"HOME": "/home/eve"}) == Path("/home/eve/.cib")
+    assert shadow_directory({"HOME": "/home/eve", "CIB_shadow_dir": "/d"}) == Path("/d")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.underway import under_way
+from hashell.client.underway import describe_pending_operations
 
 
 def _cib(*resources: str) -> etree._Element:
@@ -24,9 +24,11 @@ def test_what_has_not_ended_is_told() -> None:
         _history("done", "Dummy", "start", status=0),
         _history("watched", "Dummy", "monitor", interval=10000),
     )
-    assert under_way(found) == "connection of node2 to web1, stop of db on node2"
-    assert under_way(_cib()) == ""
+    assert describe_pending_operations(found) == "connection of node2 to web1, stop of db on node2"
+    assert describe_pending_operations(_cib()) == ""
 
 
 def test_much_is_told_in_short() -> None:
-    assert under_way(_cib(*(_history(f"d{n}", "Dummy", "start") for n in range(9)))).endswith(" and 6 more")
+    assert describe_pending_operations(_cib(*(_history(f"d{n}", "Dummy", "start") for n in range(9)))).endswith(
+        " and 6 more"
+    )

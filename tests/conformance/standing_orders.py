@@ -28,9 +28,15 @@ from hashell.model.document import copy_tree
 from hashell.model.operation import OperationResult
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.values import integer_of
-from hashell.stack.crmd.executor.operations import requested
-from hashell.stack.crmd.failover.plans import Order, orders_of
-from hashell.stack.crmd.failover.scheduler_input import after_loss, alone, depends_on_dc, mark_started, worth_asking
+from hashell.stack.crmd.executor.operations import parse_operation_request
+from hashell.stack.crmd.failover.plans import PlannedStart, extract_planned_starts
+from hashell.stack.crmd.failover.scheduler_input import (
+    depends_on_dc,
+    find_exclusive_resources,
+    is_worth_planning,
+    mark_started,
+    simulate_node_loss,
+)
 from hashell.stack.crmd.transition.graph import Action, Transition, unpack
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.unpack.upgrade import upgrade
@@ -62,12 +68,12 @@ def judge(name: str) -> Verdict:
         for state in cib.iterfind("status/node_state")
         if state.get("crmd") not in (None, "0", "offline") and (state.get("id") or "").isdecimal()
     ]
-    running = alone(cib)
+    running = find_exclusive_resources(cib)
     dc = integer_of(cib, "dc-uuid")
     dc = dc if dc in online else max(online, default=0)
     if depends_on_dc(cib):
         running.pop(dc, None)
-    if not worth_asking(cib):
+    if not is_worth_planning(cib):
         running = {}
     for lost in online:
         if lost in running and len(online) > 1:
@@ -108,16 +114,16 @@ def _transition(cib: etree._Element) -> Transition:
 
 
 def _lose(cib: etree._Element, lost: int, running: frozenset[str], dcs: list[int], verdict: Verdict) -> Iterator[str]:
-    orders = orders_of(_transition(after_loss(cib, lost, dcs[0])), running)
+    orders = extract_planned_starts(_transition(simulate_node_loss(cib, lost, dcs[0])), running)
     verdict.orders += len(orders)
     if not orders:
         return
-    other = list(_actions(_transition(after_loss(cib, lost, dcs[-1]))))
+    other = list(_actions(_transition(simulate_node_loss(cib, lost, dcs[-1]))))
     for order in orders:
         if ("start", order.resource, order.node) not in other:
             yield f"{order.resource} would not be started on {order.node} by another DC"
     for ended in (False, True):
-        after = after_loss(cib, lost, dcs[-1])
+        after = simulate_node_loss(cib, lost, dcs[-1])
         for order in orders:
             _carry_out(after, order, ended=ended)
         yield from _disturbed(orders, _actions(_transition(after)), "done" if ended else "under way")
@@ -134,7 +140,7 @@ def _node(action: Action) -> str:
     return action.runs_on
 
 
-def _carry_out(cib: etree._Element, order: Order, *, ended: bool) -> None:
+def _carry_out(cib: etree._Element, order: PlannedStart, *, ended: bool) -> None:
     node_id = integer_of(order.action, "on_node_uuid")
     mark_started(cib, node_id, order.node, order.request)
     if ended:
@@ -142,12 +148,12 @@ def _carry_out(cib: etree._Element, order: Order, *, ended: bool) -> None:
         for history in cib.iterfind(path):
             for entry in history.findall("lrm_rsc_op[@operation='start']"):
                 history.remove(entry)
-            op = requested(order.request, next(order.request.iterchildren("primitive")))
+            op = parse_operation_request(order.request, next(order.request.iterchildren("primitive")))
             done = replace(op, call_id=100_000 + order.id, result=OperationResult(0, ExecStatus.DONE))
             history.extend(record(done, order.node, "", AgentTraits()))
 
 
-def _disturbed(orders: Iterable[Order], actions: Iterable[tuple[str, str, str]], when: str) -> Iterator[str]:
+def _disturbed(orders: Iterable[PlannedStart], actions: Iterable[tuple[str, str, str]], when: str) -> Iterator[str]:
     where = {order.resource: order.node for order in orders}
     for task, resource, node in actions:
         if resource not in where:

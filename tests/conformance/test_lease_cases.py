@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import Questions, covered
+from hashell.model.coverage import SchedulerInputPreparer, find_covered
 from hashell.model.dates import local_now
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.unpack.upgrade import upgrade
@@ -86,7 +86,7 @@ def check(name: str, *, plain: bool) -> int:
     earlier = 0
     cib = read(name, plain=plain)
     for lost, after in losses(cib):
-        eased, questions = copy.deepcopy(after), Questions()
+        eased, questions = copy.deepcopy(after), SchedulerInputPreparer()
         assert not questions.ease(eased, ()), "nobody is silent"
         # Old cases have texts for node ids. What ran twice before the loss is judged anew.
         changed = questions.ease(eased, {lost})  # type: ignore[arg-type]
@@ -97,7 +97,7 @@ def check(name: str, *, plain: bool) -> int:
         before, now = after_fencing(old), after_fencing(new)
         assert before.keys() == now.keys(), f"{name}, {lost} lost: something else starts, or elsewhere"
         early = {key for key in now if before[key] and not now[key]}
-        allowed = covered(after)
+        allowed = find_covered(after)
         assert {key.partition("_start_0")[0] for key in early} <= set(allowed), f"{name}, {lost} lost: {early}"
         earlier += len(early)
     return earlier

@@ -23,7 +23,7 @@ from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.why.answer import Answer
-from hashell.status.why.explain import Decided, answers_about
+from hashell.status.why.explain import ResolvingCase, answers_about
 from tests.conformance.scheduler_runner import cases_dir, load
 
 _NOW = from_epoch(1_750_000_000, 0)
@@ -35,7 +35,7 @@ _LIFTED = ("opt-in", Kind.CAPACITY)
 
 def lies(cib: etree._Element) -> Iterator[str]:
     """The sentences that the engine does not bear out. The CIB has the newest schema."""
-    case = Decided(cib, _NOW)
+    case = ResolvingCase(cib, _NOW)
     nodes = [node for node in case.ws.nodes if not node.is_pacemaker_remote()][:_NODES]
     tops = [top for top in case.ws.resources if top.variant in (Variant.PRIMITIVE, Variant.GROUP)]
     for leaf in [leaf for top in tops for leaf in top.leaves()][:_RESOURCES]:

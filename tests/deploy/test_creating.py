@@ -12,18 +12,18 @@ import pytest
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy import creating, joining, node
-from hashell.deploy.creating import conf_text, ring_key
-from hashell.deploy.joining import Joining
-from hashell.deploy.machines.addresses import check_free, is_own
+from hashell.deploy.creating import conf_text, ensure_authkey
+from hashell.deploy.joining import JoinTarget
+from hashell.deploy.machines.addresses import check_address_free, is_local_address
 from hashell.deploy.options import Options
-from hashell.deploy.ring.check import checked
-from hashell.deploy.running import Running
+from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.running import LocalCluster
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.setupoptions import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import new_text
-from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
 from hashell.status.ring.forms import status_json
 from hashell.status.ring.view import RingView, Votes
 from tests.deploy.machines.test_unit import Machine
@@ -59,7 +59,7 @@ def test_heuristics_are_commands_with_names_of_their_own() -> None:
         "exec_test0": "/usr/bin/test -f /a",
         "exec_test1": "/usr/bin/test -f /b",
     }
-    text = CorosyncText(checked(conf_text([{"node1": "192.0.2.11"}], options), bundled=True))
+    text = CorosyncText(validate_conf(conf_text([{"node1": "192.0.2.11"}], options), bundled=True))
     assert text.get("quorum.device.heuristics.exec_test1") == ["/usr/bin/test -f /b"]
 
 
@@ -76,46 +76,48 @@ def test_a_new_ring_is_encrypted_unless_a_transport_without_encryption_is_named(
 
 def test_only_a_key_that_nobody_else_could_read_is_used_again(tmp_path: Path) -> None:
     settings = NodeSettings(authkey=tmp_path / "corosync" / "authkey")
-    first = ring_key(settings)
+    first = ensure_authkey(settings)
     assert len(first) == 256 and settings.authkey.stat().st_mode & 0o777 == 0o400
-    assert ring_key(settings) == first
+    assert ensure_authkey(settings) == first
     settings.authkey.chmod(0o644)
-    second = ring_key(settings)
+    second = ensure_authkey(settings)
     assert second != first and settings.authkey.stat().st_mode & 0o777 == 0o400
     settings.authkey.chmod(0o600)
     settings.authkey.write_bytes(b"short")
-    assert len(ring_key(settings)) == 256
+    assert len(ensure_authkey(settings)) == 256
 
 
 def test_joining_takes_the_key_that_the_ring_uses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     settings = NodeSettings(
         corosync_conf=tmp_path / "corosync.conf", authkey=tmp_path / "authkey", run_dir=tmp_path, state_dir=tmp_path
     )
-    text = CorosyncEditor(new_text("office", TWO))
+    text = CorosyncEditor(generate_corosync_conf("office", TWO))
     text.set("totem.keyfile", str(tmp_path / "ring.key"))
     monkeypatch.setattr(joining, "this_host", lambda: Host("node2", settings, local=True))
-    monkeypatch.setattr(joining.certificates, "take_over", lambda *hosts: None)
+    monkeypatch.setattr(joining.certificates, "copy_bundle", lambda *hosts: None)
     contact = Machine("node1", settings)
     contact.answers.clear()
     contact.answers["cat"] = (1, b"")
     with pytest.raises(HashellError, match="the ring is encrypted|ring.key"):
-        joining._take_files(Joining(contact, text, [], None), str(text))
+        joining._install_cluster_files(JoinTarget(contact, text, [], None), str(text))
     assert not settings.corosync_conf.exists()
     contact.answers["cat"] = (0, b"k" * 256)
-    joining._take_files(Joining(contact, text, [], None), str(text))
+    joining._install_cluster_files(JoinTarget(contact, text, [], None), str(text))
     key = tmp_path / "ring.key"
     assert key.read_bytes() == b"k" * 256 and key.stat().st_mode & 0o777 == 0o400 and not settings.authkey.exists()
 
 
-def _three(monkeypatch: pytest.MonkeyPatch) -> tuple[Joining, Machine, str]:
+def _three(monkeypatch: pytest.MonkeyPatch) -> tuple[JoinTarget, Machine, str]:
     """node4 is about to join node1, node2 and node3."""
     settings = NodeSettings()
-    monkeypatch.setattr(joining, "this_machine", lambda: "node4")
+    monkeypatch.setattr(joining, "local_hostname", lambda: "node4")
     contact = Machine("node1", settings)
     contact.answers.clear()
     contact.written.clear()
     monkeypatch.setattr(joining, "Host", Machine)
-    found = Joining(contact, CorosyncText(new_text("office", {**TWO, "node3": "192.0.2.13"})), ["192.0.2.14"], None)
+    found = JoinTarget(
+        contact, CorosyncText(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"})), ["192.0.2.14"], None
+    )
     return found, contact, found.new_conf()
 
 
@@ -159,10 +161,10 @@ def test_a_vote_that_is_not_there_yet_takes_nobody_the_quorum(
     read: list[Host] = []
     monkeypatch.setattr(joining.conffile, "reload", read.append)
     if joins:
-        joining._tell_others(found, conf, force=force)
+        joining._update_peers(found, conf, force=force)
     else:
         with pytest.raises(HashellError, match="2 of 3 votes are there.*no quorum"):
-            joining._tell_others(found, conf, force=force)
+            joining._update_peers(found, conf, force=force)
     assert bool(read) is joins
 
 
@@ -176,7 +178,7 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
     )
     read: list[Host] = []
     monkeypatch.setattr(joining.conffile, "reload", read.append)
-    monkeypatch.setattr(joining, "runs", lambda _: False)
+    monkeypatch.setattr(joining, "is_cluster_running", lambda _: False)
 
     def refuse(_: object) -> None:
         raise failed("no start")
@@ -189,12 +191,15 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
 
 
 def test_a_sample_file_is_no_cluster() -> None:
-    assert cluster_in(new_text("debian", {"node1": "127.0.0.1"})) is None and cluster_in("") is None
-    assert cluster_in(new_text("office", {"node1": "192.0.2.11"})) is not None
+    assert (
+        parse_configured_cluster(generate_corosync_conf("debian", {"node1": "127.0.0.1"})) is None
+        and parse_configured_cluster("") is None
+    )
+    assert parse_configured_cluster(generate_corosync_conf("office", {"node1": "192.0.2.11"})) is not None
 
 
 def test_own_addresses() -> None:
-    assert is_own("127.0.0.1") and not is_own("203.0.113.77")
+    assert is_local_address("127.0.0.1") and not is_local_address("203.0.113.77")
 
 
 @pytest.mark.parametrize(
@@ -207,7 +212,7 @@ def test_own_addresses() -> None:
 )
 def test_the_clusters_own_address_is_nobodys_yet(address: str, message: str) -> None:
     with pytest.raises(HashellError, match=message):
-        check_free(address, {"node1": "198.51.100.11", "node2": "198.51.100.12"})
+        check_address_free(address, {"node1": "198.51.100.11", "node2": "198.51.100.12"})
 
 
 def test_an_address_is_that_of_one_link_of_one_node() -> None:
@@ -230,7 +235,7 @@ def test_an_address_is_that_of_one_link_of_one_node() -> None:
 @pytest.mark.parametrize(("pid", "remedy"), [(7, "cluster stop"), (None, "cluster migrate --to hashell")])
 def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pid: int | None, remedy: str) -> None:
     """One of Pacemaker is taken over rather than stopped, which would end its services."""
-    monkeypatch.setattr(creating, "runs", lambda settings: True)
+    monkeypatch.setattr(creating, "is_cluster_running", lambda settings: True)
     monkeypatch.setattr(creating, "running_pid", lambda settings: pid)
     with pytest.raises(HashellError, match=remedy):
         creating.check_stopped(None)
@@ -239,8 +244,8 @@ def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pi
 @pytest.mark.parametrize("own, first", [("debian", "this machine"), ("node1", "192.0.2.12")])
 def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Else corosync.conf would have one node for all of them."""
-    monkeypatch.setattr(creating, "this_machine", lambda: own)
-    monkeypatch.setattr(creating.conffile, "cluster_of", lambda _: None)
+    monkeypatch.setattr(creating, "local_hostname", lambda: own)
+    monkeypatch.setattr(creating.conffile, "read_cluster_conf", lambda _: None)
     monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
     with pytest.raises(HashellError, match=f"has the host name debian, as {first} has"):
         creating._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)
@@ -254,7 +259,7 @@ def test_another_node_has_as_long_to_start_as_its_unit_allows(monkeypatch: pytes
         return subprocess.CompletedProcess(command, 0, b"", b"")
 
     monkeypatch.setattr(Host, "run", run)
-    monkeypatch.setattr(creating, "ring_key", lambda _settings: b"key")
-    creating._equip(Host("beta", NodeSettings()), CorosyncText(""), Options(), lambda _event: None)
+    monkeypatch.setattr(creating, "ensure_authkey", lambda _settings: b"key")
+    creating._set_up_peer(Host("beta", NodeSettings()), CorosyncText(""), Options(), lambda _event: None)
     unit = Path(creating.__file__).with_name("machines").joinpath("hashelld.service").read_text()
     assert timeouts[creating.START] > int(unit.partition("TimeoutStartSec=")[2].split()[0])

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.geo import booth_conf, new_key, sites
+from hashell.deploy.geo import booth_conf, new_key, parse_sites
 from hashell.model.diagnostics import HashellError
 
 
 def test_the_ticket_manager_s_file() -> None:
-    conf = booth_conf(sites("paris=192.0.2.10 rome=192.0.2.20"), ["t"], "192.0.2.30")
+    conf = booth_conf(parse_sites("paris=192.0.2.10 rome=192.0.2.20"), ["t"], "192.0.2.30")
     assert conf.count("site=") == 2 and 'arbitrator="192.0.2.30"' in conf and 'ticket="t"' in conf
     assert 'acquire-after="180"' in conf, "the new site would start while the old one stops"
     with pytest.raises(HashellError, match="not NAME=IP"):
-        sites("paris")
+        parse_sites("paris")
 
 
 def test_a_key_by_which_booth_authenticates(monkeypatch: pytest.MonkeyPatch) -> None:

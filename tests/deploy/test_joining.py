@@ -12,7 +12,7 @@ from hashell.client.hosts import Host
 from hashell.deploy import joining
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 
 
@@ -38,7 +38,7 @@ class Contact(Host):
     ],
 )
 def test_a_join_does_not_cost_the_others_their_quorum(expected: int, total: int, listed: int, refused: str) -> None:
-    text = CorosyncText(new_text("office", {f"node{n}": f"192.0.2.{n}" for n in range(1, listed + 1)}))
+    text = CorosyncText(generate_corosync_conf("office", {f"node{n}": f"192.0.2.{n}" for n in range(1, listed + 1)}))
     contact = Contact("node1", NodeSettings(), expected=expected, total=total)
     if not refused:
         joining._check_votes(contact, text)

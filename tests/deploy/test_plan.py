@@ -12,19 +12,19 @@ import pytest
 from hashell.client.diagnostics import HostChanged, Note, failed
 from hashell.client.hosts import Host
 from hashell.deploy import creating, removing
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.options import Options
-from hashell.deploy.plan import Plan, Step, carry_out
-from hashell.deploy.running import Running
+from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.running import LocalCluster
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 
 
 def step(done: list[str], name: str, *, fails: bool = False, code: ExitCode = ExitCode.OK) -> Step:
-    def do(tell: Tell) -> ExitCode:
+    def do(tell: ProgressCallback) -> ExitCode:
         done.append(name)
         if fails:
             raise failed(f"{name} cannot be done")
@@ -41,7 +41,7 @@ def test_what_was_begun_is_taken_back_last_first() -> None:
     assert plan.lines() == ["a cluster:", "  prepare", "  write", "  start", "  announce", "  end"]
     told: list[Diagnostic] = []
     with pytest.raises(HashellError, match="start cannot be done"):
-        carry_out(plan, told.append)
+        execute_plan(plan, told.append)
     assert done == ["prepare", "write", "start", "no start", "no write"]
     assert [*map(str, told)][-1] == str(Note(message="taken back: the machines are as they were before"))
 
@@ -49,7 +49,7 @@ def test_what_was_begun_is_taken_back_last_first() -> None:
 def test_a_plan_ends_with_what_did_not_go_well() -> None:
     done: list[str] = []
     steps = [step(done, "start", code=ExitCode.TIMEOUT), step(done, "announce")]
-    assert carry_out(Plan([], steps, endings=[step(done, "end")]), lambda _: None) == ExitCode.TIMEOUT
+    assert execute_plan(Plan([], steps, endings=[step(done, "end")]), lambda _: None) == ExitCode.TIMEOUT
     assert done == ["start", "announce", "end"]
 
 
@@ -60,7 +60,7 @@ def test_only_lasting_changes_are_reported(prepares: bool, fails: bool, changed:
     events: list[Diagnostic] = []
     plan = Plan([], [step([], "write"), step([], "start", fails=fails)], preparations=[step([], "prepare")] * prepares)
     with suppress(HashellError):
-        carry_out(plan, events.append)
+        execute_plan(plan, events.append)
     assert (HostChanged() in events) == changed
 
 
@@ -76,9 +76,9 @@ class Reached(Host):
 
 def test_the_removal_of_a_node_says_what_it_does(tmp_path: Path) -> None:
     settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
-    settings.corosync_conf.write_text(new_text("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"}))
+    settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"}))
     one, two = Reached("node1", settings, local=True), Reached("node2", settings)
-    assert removing.plan(cast(Running, None), [two], [one]).lines() == [
+    assert removing.plan(cast(LocalCluster, None), [two], [one]).lines() == [
         "node2 out of the cluster:",
         "  stop the cluster on node2",
         f"  write {settings.corosync_conf} on node1",
@@ -91,11 +91,11 @@ def test_the_removal_of_a_node_says_what_it_does(tmp_path: Path) -> None:
 def test_a_new_cluster_is_planned_without_a_shell(monkeypatch: pytest.MonkeyPatch) -> None:
     """By a script, for example, which prints what would be done before it has it done."""
     monkeypatch.setattr(creating, "this_host", lambda: Reached("node1", NodeSettings(), local=True))
-    monkeypatch.setattr(creating, "this_machine", lambda: "node1")
+    monkeypatch.setattr(creating, "local_hostname", lambda: "node1")
     monkeypatch.setattr(creating.sshkeys, "need_exchange", lambda *_: True)
     options = Options(name="office", addresses=["192.0.2.11"])
     text = CorosyncText(creating.conf_text([{"node1": "192.0.2.11", "node2": "192.0.2.12"}], options))
-    plan = creating.plan(cast(Running, None), options, text, [Reached("node2", NodeSettings())], None)
+    plan = creating.plan(cast(LocalCluster, None), options, text, [Reached("node2", NodeSettings())], None)
     assert plan.lines() == [
         "cluster office of node1, node2:",
         "  let root of node1, node2 into each other's machines by ssh",

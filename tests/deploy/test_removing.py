@@ -13,7 +13,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host
 from hashell.client.undo.record import FORGET
 from hashell.deploy import removing
-from hashell.deploy.running import Running
+from hashell.deploy.running import LocalCluster
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 
@@ -29,8 +29,8 @@ class Machine(Host):
         return subprocess.CompletedProcess(command, 0, b"", b"")
 
 
-def _seeing(state: str) -> Running:
-    return cast(Running, SimpleNamespace(node_state=lambda _: state))
+def _seeing(state: str) -> LocalCluster:
+    return cast(LocalCluster, SimpleNamespace(node_state=lambda _: state))
 
 
 def test_the_record_of_changes_goes_with_the_key() -> None:
@@ -43,7 +43,7 @@ def test_the_record_of_changes_goes_with_the_key() -> None:
 def test_what_stays_on_a_machine_that_left_is_named_with_the_command_that_ends_it() -> None:
     """Keys of the others let them in there, and former configurations have passwords."""
     told: list[Diagnostic] = []
-    removing._tell_what_stays(Machine("node3", NodeSettings()), ["node1", "node2"], told.append)
+    removing._warn_about_leftovers(Machine("node3", NodeSettings()), ["node1", "node2"], told.append)
     passwords, keys = told
     assert passwords.text() == "node3 keeps former configurations, with the passwords that are in them"
     assert 'ssh node3 "rm -rf /var/lib/pacemaker/cib-* /var/lib/pacemaker/pengine' in passwords.remedy()
@@ -57,9 +57,9 @@ def test_a_node_that_never_came_is_not_waited_for(monkeypatch: pytest.MonkeyPatc
     def answer(_host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
         return subprocess.CompletedProcess(words, int("node delete" in words), b"", b"")
 
-    monkeypatch.setattr(removing, "elsewhere", answer)
+    monkeypatch.setattr(removing, "run_hashell_on", answer)
     told: list[Diagnostic] = []
-    removing._forget(Machine("node1", NodeSettings()), "node3", told.append)
+    removing._delete_node(Machine("node1", NodeSettings()), "node3", told.append)
     assert [one.text() for one in told] == ["node3 is out of the cluster"]
 
 
@@ -75,7 +75,7 @@ def test_a_machine_without_hashell_is_passed_over_only_where_no_node_runs(
 
     monkeypatch.setattr(Host, "run", run)
     gone = [Host("node3", NodeSettings())]
-    assert removing._check_reached(lambda _: None, _seeing("offline"), gone, [], force=True) == gone * passed_over
+    assert removing._find_absent_hosts(lambda _: None, _seeing("offline"), gone, [], force=True) == gone * passed_over
 
 
 @pytest.mark.parametrize("force", [False, True])
@@ -97,7 +97,7 @@ def test_a_node_that_ssh_does_not_reach_stays_while_it_may_run_services(
 
     monkeypatch.setattr(Host, "run", run)
     with pytest.raises(HashellError, match=refusal):
-        removing._check_reached(lambda _: None, _seeing(state), [Host("node3", NodeSettings())], [], force=force)
+        removing._find_absent_hosts(lambda _: None, _seeing(state), [Host("node3", NodeSettings())], [], force=force)
 
 
 def test_a_machine_that_only_votes_does_not_take_a_silent_node_for_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -110,15 +110,15 @@ def test_a_machine_that_only_votes_does_not_take_a_silent_node_for_stopped(monke
         raise failed("this machine only votes")
 
     monkeypatch.setattr(Host, "run", run)
-    running = cast(Running, SimpleNamespace(node_state=node_state))
+    running = cast(LocalCluster, SimpleNamespace(node_state=node_state))
     one, two, voter = (Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3))
     with pytest.raises(HashellError, match="does not know whether services still run on node2"):
-        removing._check_reached(lambda _: None, running, [two], [one, voter], force=True)
+        removing._find_absent_hosts(lambda _: None, running, [two], [one, voter], force=True)
 
 
 def test_a_machine_that_was_removed_removes_nobody_but_itself(monkeypatch: pytest.MonkeyPatch) -> None:
     """The others would get its former corosync.conf."""
-    monkeypatch.setattr(removing, "removal", lambda _: Warned(message="node3 was removed", hint="cluster stop"))
+    monkeypatch.setattr(removing, "detect_removal", lambda _: Warned(message="node3 was removed", hint="cluster stop"))
     hosts = [Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3)]
     removing.check(hosts[2:], hosts, force=True)
     with pytest.raises(HashellError, match="node3 was removed"):

@@ -16,12 +16,12 @@ import pytest
 from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.hosts import Host
 from hashell.deploy import joining, lock, node, removing, snapshot, witness
-from hashell.deploy.joining import Joining
-from hashell.deploy.lock import locked
+from hashell.deploy.joining import JoinTarget
+from hashell.deploy.lock import lock_node_list
 from hashell.deploy.options import Options
-from hashell.deploy.plan import Plan, Step, carry_out
+from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import certificates, conffile, quorumdevice
-from hashell.deploy.running import Running
+from hashell.deploy.running import LocalCluster
 from hashell.deploy.sbd import applying, fencing
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
@@ -29,7 +29,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands import moving, ringconf
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.status.moving import Move
 from hashell.status.simulation.leaving import check_leaves_nothing
@@ -47,7 +47,7 @@ class Told(list[str]):
         self.extend(str(one) for one in diagnostics if not isinstance(one, HostChanged))
 
 
-RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing))
+RUNNING = cast(LocalCluster, SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing))
 
 
 def session(told: Told) -> Session:
@@ -135,7 +135,7 @@ class Disk(Host):
         object.__setattr__(self, "fails", fails)
         object.__setattr__(self, "press", press)
         settings.corosync_conf.parent.mkdir(exist_ok=True)
-        settings.corosync_conf.write_text(new_text("office", TWO))
+        settings.corosync_conf.write_text(generate_corosync_conf("office", TWO))
 
     def write(self, path: Path, data: bytes, mode: int = 0o644) -> None:
         super().write(self.settings.corosync_conf.parent / path.name, data, mode)
@@ -153,7 +153,7 @@ def test_a_node_that_does_not_stop_is_not_called_taken_back(tmp_path: Path, monk
     monkeypatch.setattr(snapshot, "replace", lambda host, **_: host)
     told, done = Told(), list[str]()
     host = Disk(tmp_path, "node1", fails="cluster stop")
-    Snapshot([host]).put_back(told, [host], lambda: done.append("further"))
+    Snapshot([host]).restore(told, [host], lambda: done.append("further"))
     assert "node1: the cluster does not stop: no" in told[0] and len(told) == 1 and done == ["further"]
 
 
@@ -188,7 +188,7 @@ def test_the_lock_is_kept_while_a_change_is_taken_back(tmp_path: Path, monkeypat
             return opened[-1]
 
     told = Told()
-    with locked(told, [Here("node1", NodeSettings(), local=True)]):
+    with lock_node_list(told, [Here("node1", NodeSettings(), local=True)]):
         assert os.getsid(opened[0].pid) != os.getsid(0)
         assert subprocess.run(["flock", "-n", tmp_path / "lock", "true"]).returncode == 1
     assert subprocess.run(["flock", "-n", tmp_path / "lock", "true"]).returncode == 0 and not told
@@ -210,11 +210,11 @@ def test_a_quorum_device_is_on_all_nodes_or_on_none(
 ) -> None:
     monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
     certified = Step("", lambda _: cast(None, bundle.write_bytes(b"new")))
-    monkeypatch.setattr(quorumdevice, "certification", lambda *_: certified)
+    monkeypatch.setattr(quorumdevice, "server_setup_step", lambda *_: certified)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2", press="cat > ")]
     with pytest.raises(KeyboardInterrupt):
         quorumdevice.add(Told(), RUNNING, hosts, {"host": "192.0.2.14", "algorithm": "ffsplit", "tls": "off"}, {})
-    assert {host.settings.corosync_conf.read_text() for host in hosts} == {new_text("office", TWO)}
+    assert {host.settings.corosync_conf.read_text() for host in hosts} == {generate_corosync_conf("office", TWO)}
     assert not bundle.exists()
 
 
@@ -233,7 +233,7 @@ def test_corosync_conf_is_given_to_all_nodes_or_to_none(tmp_path: Path, monkeypa
         slower = conffile.plan_change(
             told, hosts, hosts[0], lambda text: text.set("totem.token", "5000"), everywhere=True
         )
-        carry_out(slower, told)
+        execute_plan(slower, told)
     assert [host.settings.corosync_conf.read_text() for host in hosts] == files
 
 
@@ -242,26 +242,26 @@ def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
 ) -> None:
     monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
-    hosts[0].settings.corosync_conf.write_text(new_text("shop", TWO))
+    hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
     again = lambda text: text.set("totem.cluster_name", "shop")  # noqa: E731
-    carry_out(conffile.plan_change(Told(), hosts, hosts[0], again, everywhere=True), Told())
-    assert hosts[1].settings.corosync_conf.read_text() == new_text("shop", TWO)
+    execute_plan(conffile.plan_change(Told(), hosts, hosts[0], again, everywhere=True), Told())
+    assert hosts[1].settings.corosync_conf.read_text() == generate_corosync_conf("shop", TWO)
 
 
 def _taken_out(monkeypatch: pytest.MonkeyPatch, gone: Disk, left: Disk) -> None:
     _answers_on(monkeypatch, left)
-    monkeypatch.setattr(removing.applying, "adjust", lambda *_: None)
-    monkeypatch.setattr(removing, "_check_taken_over", lambda *_: None)
-    carry_out(removing.plan(RUNNING, [gone], [left]), Told())
+    monkeypatch.setattr(removing.applying, "adjust_to_node_count", lambda *_: None)
+    monkeypatch.setattr(removing, "_check_resources_can_move", lambda *_: None)
+    execute_plan(removing.plan(RUNNING, [gone], [left]), Told())
 
 
 def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """But it stops no other cluster that the machine is in by now."""
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
-    left.settings.corosync_conf.write_text(new_text("office", {"node1": "192.0.2.11"}))
+    left.settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11"}))
     _answers_on(monkeypatch, left)
     assert "  delete the files of the cluster on node2" in removing.plan(RUNNING, [gone], [left]).lines()
-    gone.settings.corosync_conf.write_text(new_text("shop", TWO))
+    gone.settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
     with pytest.raises(HashellError, match="node2 is in cluster shop by now"):
         removing.plan(RUNNING, [gone], [left])
 
@@ -269,9 +269,9 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
 def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
-    hosts[0].settings.corosync_conf.write_text(new_text("office", {**TWO, "node3": "192.0.2.13"}))
+    hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
     told: list[list[str]] = []
-    monkeypatch.setattr(removing, "_check_reached", lambda *given, **_: told.append([h.name for h in given[-1]]))
+    monkeypatch.setattr(removing, "_find_absent_hosts", lambda *given, **_: told.append([h.name for h in given[-1]]))
     monkeypatch.setattr(removing, "plan", lambda *_: Plan([], []))
     removing.remove(Told(), RUNNING, hosts, ["node2"], force=True)
     assert told == [["node1", "node3"]]
@@ -281,7 +281,10 @@ def test_a_node_that_is_not_removed_after_all_runs_again(tmp_path: Path, monkeyp
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1", press="cat > ")
     with pytest.raises(KeyboardInterrupt):
         _taken_out(monkeypatch, gone, left)
-    assert left.settings.corosync_conf.read_text() == new_text("office", TWO) and gone.settings.corosync_conf.exists()
+    assert (
+        left.settings.corosync_conf.read_text() == generate_corosync_conf("office", TWO)
+        and gone.settings.corosync_conf.exists()
+    )
     assert gone.asked[-1].endswith("cluster stop && hashell cluster start")
 
 
@@ -295,8 +298,8 @@ def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool 
         said = cib.replace(status, "") if "configure" in words else status * (host is serving)
         return subprocess.CompletedProcess([], int(not said), said.encode())
 
-    monkeypatch.setattr(witness, "elsewhere", elsewhere)
-    monkeypatch.setattr(removing, "elsewhere", lambda host, words: host.run(f"hashell cluster {words}"))
+    monkeypatch.setattr(witness, "run_hashell_on", elsewhere)
+    monkeypatch.setattr(removing, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
 
 
 @pytest.mark.parametrize("online", [True, False])
@@ -309,7 +312,7 @@ def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
     plan, told = removing.plan(RUNNING, [gone], [stopped, left]), Told()
     assert "  have the ring of node3 read it" in plan.lines()
     with pytest.raises(HashellError, match="web would go on running on node2|web may still run there"):
-        carry_out(plan, told)
+        execute_plan(plan, told)
     assert not told and not any("cluster stop" in asked for asked in gone.asked)
 
 
@@ -317,7 +320,7 @@ def test_the_last_node_that_serves_is_not_stopped_for_nothing(tmp_path: Path, mo
     gone, stopped = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     _answers_on(monkeypatch, gone)
     with pytest.raises(HashellError, match="none of the nodes that stay"):
-        carry_out(removing.plan(RUNNING, [gone], [stopped]), Told())
+        execute_plan(removing.plan(RUNNING, [gone], [stopped]), Told())
     assert not any("cluster stop" in asked for asked in gone.asked)
 
 
@@ -327,7 +330,7 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
     """A join that was broken off may have told some of them only, and no ring."""
     reloaded: list[str] = []
     here, one, three = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
-    full = new_text("office", {**TWO, "node3": "192.0.2.13"})
+    full = generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"})
     machines = {"node1": one, "node2": here, "node3": three}
     for name, work in cast(
         dict[str, Callable[..., object]],
@@ -343,8 +346,8 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
     ).items():
         monkeypatch.setattr(joining, name, work)
     monkeypatch.setattr(conffile, "reload", lambda host: reloaded.append(host.name))
-    again = Joining(one, CorosyncText(full), ["192.0.2.12"], None)
-    carry_out(joining.plan(RUNNING, Options(), again), Told())
+    again = JoinTarget(one, CorosyncText(full), ["192.0.2.12"], None)
+    execute_plan(joining.plan(RUNNING, Options(), again), Told())
     assert three.settings.corosync_conf.read_text() == full and reloaded == ["node1"]
 
 
@@ -378,17 +381,17 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
     ).items():
         monkeypatch.setattr(moving, name, work)
     with pytest.raises(KeyboardInterrupt):
-        moving._carry_out(cast(Session, live), "p", cast(Move, move))
+        moving._move_and_wait(cast(Session, live), "p", cast(Move, move))
     with pytest.raises(KeyboardInterrupt):
         moving.restart(cast(Session, live), ["p"])
     assert done == ["left", "role"] and not ends
 
 
 def test_sbd_is_ended_on_all_nodes(monkeypatch: pytest.MonkeyPatch, ends: list[int]) -> None:
-    monkeypatch.setattr(fencing, "take_out_devices", lambda *_: None)
-    monkeypatch.setattr(applying, "at_once", lambda *_: press_all())
+    monkeypatch.setattr(fencing, "delete_devices", lambda *_: None)
+    monkeypatch.setattr(applying, "map_hosts", lambda *_: press_all())
     told = Told()
-    carry_out(applying.plan_end(RUNNING, [Host("node1", NodeSettings())], []), told)
+    execute_plan(applying.plan_purge(RUNNING, [Host("node1", NodeSettings())], []), told)
     assert "sbd is ended on node1" in told[0] and not ends
 
 
@@ -397,10 +400,12 @@ def test_embedded_nodes_all_get_a_change_each_in_its_own_file(tmp_path: Path, mo
     for host in hosts:
         folder = tmp_path / host.name
         object.__setattr__(host, "settings", replace(host.settings, embedded=True, log_dir=folder))
-        host.settings.corosync_conf.write_text(new_text("office", TWO, logging=[f"logfile: {folder}/ring.log"]))
+        host.settings.corosync_conf.write_text(
+            generate_corosync_conf("office", TWO, logging=[f"logfile: {folder}/ring.log"])
+        )
     monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
     told = Told()
-    carry_out(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.token", "5000")), told)
+    execute_plan(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.token", "5000")), told)
     assert "`corosync reload` puts it into force" in told[-1]
     for host in hosts:
         text = host.settings.corosync_conf.read_text()
@@ -411,8 +416,8 @@ def test_a_transport_is_not_promised_to_a_reload(tmp_path: Path, monkeypatch: py
     """Nodes that were restarted one by one would form a second ring."""
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     for host in hosts:
-        host.settings.corosync_conf.write_text(new_text("office", TWO, "udpu"))
+        host.settings.corosync_conf.write_text(generate_corosync_conf("office", TWO, "udpu"))
     monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
     told = Told()
-    carry_out(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.transport", "knet")), told)
+    execute_plan(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.transport", "knet")), told)
     assert "Stop all nodes together" in told[-1] and "reload" not in told[-1]

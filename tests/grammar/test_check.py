@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.agents import Action, AgentInfo, Parameter, nearest
+from hashell.grammar.agents import Action, AgentInfo, Parameter, find_similar_agent
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.check import check
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
-from hashell.grammar.schema_rules import schema_faults
+from hashell.grammar.schema_rules import find_schema_errors
 
 PARSER = CrmParser()
 CIB = """<cib validate-with="{schema}"><configuration><crm_config><cluster_property_set id="cib-bootstrap-options">
@@ -47,7 +47,9 @@ class Agents:
         return AgentInfo(parameters, (Action("start", "20s"), Action("monitor", "20s", "10s")))
 
     def near(self, standard: str, agent: str) -> str:
-        return nearest(standard, agent, ["ocf:heartbeat:IPaddr2", "ocf:pacemaker:Dummy", "stonith:fence_apc"])
+        return find_similar_agent(
+            standard, agent, ["ocf:heartbeat:IPaddr2", "ocf:pacemaker:Dummy", "stonith:fence_apc"]
+        )
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
         return self.found
@@ -62,7 +64,7 @@ class Agents:
 def findings(text: str, schema: str = "pacemaker-4.0", agents: Agents | None = None) -> list[str]:
     config = Configuration(etree.fromstring(CIB.format(schema=schema)), agents or Agents(), PARSER)
     apply_statements(config, PARSER.parse_text(text).check(), Mode.UPDATE)
-    return [str(d) for d in (*schema_faults(config), *check(config, config.objects()))]
+    return [str(d) for d in (*find_schema_errors(config), *check(config, config.objects()))]
 
 
 def test_clean_configuration_has_no_findings() -> None:

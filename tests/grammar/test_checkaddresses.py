@@ -5,7 +5,13 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.agents import NoAgents
-from hashell.grammar.checkaddresses import borrowed, mismasked, outside, unbrought, unconnected
+from hashell.grammar.checkaddresses import (
+    check_netmasks,
+    check_node_address_conflicts,
+    check_required_addresses,
+    check_server_reachability,
+    check_subnets,
+)
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
 from hashell.model.xmltext import parse
@@ -32,7 +38,9 @@ SERVER = "primitive web ocf:hashell:webserver params listenaddress="
 )
 def test_the_address_has_to_come_from_somewhere(text: str, missing: list[str]) -> None:
     config = configured(text)
-    found = [(one.owner, one.message.rpartition(" ")[2]) for one in unbrought(config, list(config.objects()))]
+    found = [
+        (one.owner, one.message.rpartition(" ")[2]) for one in check_required_addresses(config, list(config.objects()))
+    ]
     assert found == [(config.objects()[0].get("id"), address) for address in missing]
 
 
@@ -77,7 +85,7 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
 )
 def test_a_server_and_its_address_belong_together(text: str, said: str) -> None:
     config = configured(text)
-    found = [one.text() for one in unconnected(config, list(config.objects()))]
+    found = [one.text() for one in check_server_reachability(config, list(config.objects()))]
     assert len(found) == bool(said) and all(one.startswith(f"web: {said}") for one in found)
 
 
@@ -91,7 +99,7 @@ TWO = (
 )
 def test_a_server_belongs_to_the_address_that_it_runs_with(address: str, hints: list[str]) -> None:
     config = configured(f"primitive vip2 IPaddr2 params ip={address}\n{TWO}")
-    assert [one.hint for one in unconnected(config, list(config.objects()))] == hints
+    assert [one.hint for one in check_server_reachability(config, list(config.objects()))] == hints
 
 
 class Nodes(NoAgents):
@@ -125,7 +133,7 @@ AWAY = "primitive vip IPaddr2 params ip=10.1.2.3"
 )
 def test_an_address_without_a_network_is_told_where_that_is_certain(text: str, known: bool, is_told: bool) -> None:
     config = Configuration(configured(text).root, Nodes(known=known), CrmParser())
-    found = [one.text() for one in outside(config, list(config.objects()))]
+    found = [one.text() for one in check_subnets(config, list(config.objects()))]
     assert found == ["vip: no node is in the network of 10.1.2.3"] * is_told
 
 
@@ -140,7 +148,7 @@ def test_an_address_without_a_network_is_told_where_that_is_certain(text: str, k
 )
 def test_what_keeps_a_server_with_its_address_can_be_done(groups: str, hint: str) -> None:
     config = configured(f"{SITE}\nprimitive x Dummy\nprimitive y Dummy\n{groups}")
-    assert [one.hint for one in unconnected(config, list(config.objects()))] == [hint]
+    assert [one.hint for one in check_server_reachability(config, list(config.objects()))] == [hint]
 
 
 def test_an_ipv4_address_has_a_network_of_its_kind() -> None:
@@ -152,22 +160,22 @@ def test_an_ipv4_address_has_a_network_of_its_kind() -> None:
         ("d", "192.0.2.11", "255.255.0.0"),
     )
     config = configured("\n".join(text.format(*one) for one in given))
-    found = mismasked(config, config.objects())
+    found = check_netmasks(config, config.objects())
     assert [each.owner for each in found] == ["a"]
 
 
 def test_the_address_of_a_node_does_not_float() -> None:
     config = Configuration(configured(VIP + VIP.replace("vip", "own").replace(".9", ".1")).root, Nodes(), CrmParser())
-    [told] = borrowed(config, list(config.objects()))
+    [told] = check_node_address_conflicts(config, list(config.objects()))
     assert told.text() == "own: 192.0.2.1 is the address of n1 itself, which would lose it when own stops or moves"
     started = (
         '<node_state><lrm><lrm_resources><lrm_resource id="own"><a/></lrm_resource></lrm_resources></lrm></node_state>'
     )
     config.root.find("status").append(parse(started))
-    assert not list(borrowed(config, list(config.objects()))), "the cluster has brought it"
+    assert not list(check_node_address_conflicts(config, list(config.objects()))), "the cluster has brought it"
 
 
 def test_ungrouped_resources_are_advised_an_order() -> None:
     config = configured(f"{SITE}\ncolocation c inf: web vip")
-    (warning,) = unconnected(config, list(config.objects()))
+    (warning,) = check_server_reachability(config, list(config.objects()))
     assert "configure order" in warning.hint

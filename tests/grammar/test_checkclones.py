@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.checkclones import doubled
+from hashell.grammar.checkclones import check_unsafe_clones
 from tests.grammar.sentences.constraints import configured
 
 VIP = "primitive vip IPaddr2 params ip=192.0.2.9"
@@ -31,10 +31,10 @@ DISK = "primitive disk Filesystem params device=/dev/sdb1 directory=/srv fstype"
 )
 def test_one_node_only(text: str, said: str) -> None:
     config = configured(text)
-    found = list(doubled(config, list(config.objects())))
+    found = list(check_unsafe_clones(config, list(config.objects())))
     assert len(found) == bool(said) and all(one.owner == "c" and said in one.message for one in found)
 
 
 def test_what_did_not_change_is_not_told_again() -> None:
     config = configured(f"{VIP}\nclone c vip\nprimitive web nginx")
-    assert not list(doubled(config, [each for each in config.objects() if each.get("id") == "web"]))
+    assert not list(check_unsafe_clones(config, [each for each in config.objects() if each.get("id") == "web"]))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.agents import info_of
+from hashell.authoring.agents import build_agent_info
 from hashell.grammar.agents import AgentInfo, NoAgents
-from hashell.grammar.checkfencing import nameless, unreachable
+from hashell.grammar.checkfencing import check_device_addresses, check_host_lists
 from hashell.ra.catalogue import known_metadata
 from tests.grammar.sentences.constraints import configured
 
@@ -16,7 +16,7 @@ class Recorded(NoAgents):
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
         metadata = known_metadata(standard, provider, agent)
-        return info_of(metadata) if metadata is not None else None
+        return build_agent_info(metadata) if metadata is not None else None
 
 
 @pytest.mark.parametrize(
@@ -32,7 +32,7 @@ class Recorded(NoAgents):
 def test_a_device_without_address_is_told(text: str, reaches: bool) -> None:
     config = configured(f"primitive power stonith:{text}")
     config.agents = Recorded()
-    assert (list(unreachable(config, config.objects())) == []) is reaches
+    assert (list(check_device_addresses(config, config.objects())) == []) is reaches
 
 
 @pytest.mark.parametrize(
@@ -46,4 +46,4 @@ def test_a_device_without_address_is_told(text: str, reaches: bool) -> None:
 def test_a_device_in_one_machine_says_in_which(text: str, says: bool) -> None:
     config = configured(f"node 1: node1\nnode 2: node2\nprimitive power stonith:{text}")
     config.agents = Recorded()
-    assert [each.owner for each in nameless(config, config.objects())] == ["power"] * says
+    assert [each.owner for each in check_host_lists(config, config.objects())] == ["power"] * says

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.checkolder import unwritable
+from hashell.grammar.checkolder import check_old_pacemaker_values
 from hashell.grammar.configuration import Configuration
 
 
@@ -18,7 +18,7 @@ def findings(value: str, feature_set: str = "3.16.1") -> list[str]:
     (pair,) = cib.iter("nvpair")
     pair.set("value", value)
     config = Configuration(cib)
-    return [str(found) for element in config.objects() for found in unwritable(config, element)]
+    return [str(found) for element in config.objects() for found in check_old_pacemaker_values(config, element)]
 
 
 @pytest.mark.parametrize("value", ["Büro & Lager", "€ <", 'ü\n"', "a\tb", "a\nb"])

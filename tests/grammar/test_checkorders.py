@@ -10,7 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.checkorders import find_order_cycles
-from hashell.status.simulation.plans import decision_of
+from hashell.status.simulation.plans import schedule_cib
 from tests.grammar.sentences.constraints import configured
 from tests.hashellcommand import Hashell
 
@@ -97,7 +97,7 @@ def can_start(cib_file: Path) -> bool:
         etree.SubElement(cib.find("status"), "node_state", {**node.attrib, **online})
     inputs = {
         synapse.find("action_set/*").get("id"): synapse.xpath("inputs/trigger/*/@id")
-        for synapse in decision_of(cib).graph
+        for synapse in schedule_cib(cib).graph
     }
     try:
         return set(TopologicalSorter(inputs).static_order()) == set(inputs)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.agents import AgentInfo, NoAgents, Parameter
-from hashell.grammar.checkproviders import late_providers
+from hashell.grammar.checkproviders import check_storage_order
 from tests.grammar.sentences.constraints import configured
 
 FS = "primitive fs Filesystem params device=/dev/data/web directory=/srv/web/ fstype=ext4\n"
@@ -35,7 +35,7 @@ DRBD = "primitive drbd ocf:linbit:drbd params drbd_resource=r0\nclone ms drbd me
 )
 def test_what_is_needed_comes_first(text: str, said: str) -> None:
     config = configured(text)
-    found = [f"{one.owner} {one.message}" for one in late_providers(config, list(config.objects()))]
+    found = [f"{one.owner} {one.message}" for one in check_storage_order(config, list(config.objects()))]
     assert (len(found), said in "".join(found)) == (bool(said), True)
 
 
@@ -50,10 +50,10 @@ class Mysql(NoAgents):
 def test_places_that_are_usual_count_as_well() -> None:
     config = configured("primitive db mysql\nprimitive fs Filesystem params directory=/var/lib/mysql\ngroup g db fs")
     config.agents = Mysql()
-    assert [one.owner for one in late_providers(config, list(config.objects()))] == ["db"]
+    assert [one.owner for one in check_storage_order(config, list(config.objects()))] == ["db"]
 
 
 def test_only_what_was_changed_is_looked_at() -> None:
     config = configured(f"{FS}{WEB}group g web fs\nprimitive other Dummy")
     changed = [each for each in config.objects() if each.get("id") == "other"]
-    assert list(late_providers(config, changed)) == []
+    assert list(check_storage_order(config, changed)) == []

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.apply import Mode, apply_statements
-from hashell.grammar.checkremotes import clashes
+from hashell.grammar.checkremotes import check_remote_conflicts
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
 from hashell.model.document import empty_cib
@@ -21,7 +21,7 @@ def _found(*lines: str, checked: str = "") -> list[str]:
     text = "\n".join(["node 1: node1", *lines])
     apply_statements(config, PARSER.parse_text(text, "test").check(), Mode.CREATE)
     elements = [config.get(checked)] if checked else config.objects()
-    return [diagnostic.text() for diagnostic in clashes(config, elements)]
+    return [diagnostic.text() for diagnostic in check_remote_conflicts(config, elements)]
 
 
 def test_nodes_of_their_own_are_fine() -> None:

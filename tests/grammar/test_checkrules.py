@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.checkrules import contradictions, without_effect
+from hashell.grammar.checkrules import check_contradictions, check_ineffective_orders
 from tests.grammar.sentences.constraints import configured
 
 BASE = """\
@@ -20,7 +20,7 @@ clone d-clone d
 def found(text: str, *checked: str) -> list[tuple[str, str]]:
     config = configured(BASE + text)
     elements = [config.get(name) for name in checked] if checked else config.objects()
-    return [(one.owner, one.message) for one in contradictions(config, elements)]
+    return [(one.owner, one.message) for one in check_contradictions(config, elements)]
 
 
 def test_both_rules_are_named_in_words() -> None:
@@ -49,7 +49,7 @@ def test_old_ones_are_not_told_of_whoever_changes_something_else() -> None:
 @pytest.mark.parametrize(("score", "is_told"), [("-inf", True), ("-100", False)])
 def test_members_of_a_group_cannot_be_kept_apart(score: str, is_told: bool) -> None:
     config = configured(f"primitive a Dummy\nprimitive b Dummy\ngroup g a b\ncolocation c {score}: a b")
-    said = [one.text() for one in contradictions(config, [config.get("c")])]
+    said = [one.text() for one in check_contradictions(config, [config.get("c")])]
     assert said == ['c: "a runs apart from b" tears the group g apart: rules about it hold no more'] * is_told
 
 
@@ -67,5 +67,5 @@ def test_members_of_a_group_cannot_be_kept_apart(score: str, is_told: bool) -> N
 def test_an_order_by_a_promotion_that_never_comes_is_told(rule: str, names: list[str]) -> None:
     promoted = "primitive p ocf:pacemaker:Stateful\nclone p-clone p meta promotable=true\n"
     config = configured(f"{BASE}{promoted}order o {rule}\n")
-    said = [one.text() for one in without_effect(config, [config.get("o")])]
+    said = [one.text() for one in check_ineffective_orders(config, [config.get("o")])]
     assert said == [f"o: {name} cannot be promoted, so that this order has no effect on it" for name in names]

@@ -10,7 +10,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
 from hashell.grammar.parser import CrmParser
-from hashell.grammar.selection import left_alone
+from hashell.grammar.selection import find_indirectly_affected
 
 
 def test_the_default_set_says_what_a_property_is_and_gets_the_change() -> None:
@@ -53,4 +53,4 @@ def test_a_set_without_an_id_is_not_what_an_object_without_references_names() ->
     text = f"<cib><configuration><resources>{{}}</resources>{defaults}</configuration></cib>"
     roots = [etree.fromstring(text.format(resources)) for resources in ('<primitive id="a"/>', "")]
     before, now = (Configuration(root, parser=CrmParser()) for root in roots)
-    assert left_alone(now, before) == []
+    assert find_indirectly_affected(now, before) == []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.fencingrace import fence_at_once
+from hashell.grammar.fencingrace import has_fence_race
 from tests.grammar.sentences.constraints import configured
 
 DEVICE = "primitive power stonith:fence_x"
@@ -26,4 +26,4 @@ DEVICE = "primitive power stonith:fence_x"
     ],
 )
 def test_only_devices_that_switch_off_without_any_delay_race(text: str, at_once: bool) -> None:
-    assert fence_at_once(configured(text)) is at_once
+    assert has_fence_race(configured(text)) is at_once

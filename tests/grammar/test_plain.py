@@ -65,7 +65,7 @@ PARSER = CrmParser()
 
 def grammar(keyword: str, words: list, monkeypatch: pytest.MonkeyPatch) -> object:
     with monkeypatch.context() as patch:
-        patch.setattr("hashell.grammar.parser.read", lambda keyword, words: None)
+        patch.setattr("hashell.grammar.parser.parse_simple_statement", lambda keyword, words: None)
         return PARSER._run(keyword, words)
 
 
@@ -84,13 +84,13 @@ def pieces(text: str) -> list[tuple[str, list]]:
 @pytest.mark.parametrize("line", PLAIN.splitlines())
 def test_plain_statements_are_read_as_by_the_grammar(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
     ((keyword, words),) = pieces(line)
-    assert plain.read(keyword, [w.text for w in words[1:]]) == grammar(keyword, words, monkeypatch)
+    assert plain.parse_simple_statement(keyword, [w.text for w in words[1:]]) == grammar(keyword, words, monkeypatch)
 
 
 @pytest.mark.parametrize("line", LEFT.splitlines())
 def test_everything_else_is_left_to_the_grammar(line: str) -> None:
     ((keyword, words),) = pieces(line)
-    assert plain.read(keyword, [w.text for w in words[1:]]) is None
+    assert plain.parse_simple_statement(keyword, [w.text for w in words[1:]]) is None
 
 
 def test_every_statement_of_the_vectors_and_examples(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -99,7 +99,7 @@ def test_every_statement_of_the_vectors_and_examples(monkeypatch: pytest.MonkeyP
     read = 0
     for name, text in texts.items():
         for keyword, words in pieces(text):
-            found = plain.read(keyword, [w.text for w in words[1:]])
+            found = plain.parse_simple_statement(keyword, [w.text for w in words[1:]])
             if found is not None:
                 assert found == grammar(keyword, words, monkeypatch), name
                 read += 1
@@ -116,7 +116,7 @@ WORDS = st.sampled_from([
 def test_any_words(keyword: str, texts: list[str]) -> None:
     from hashell.grammar.lines import words_as_line
 
-    found = plain.read(keyword, texts)
+    found = plain.parse_simple_statement(keyword, texts)
     if found is None:
         return
     patch = pytest.MonkeyPatch()
@@ -142,12 +142,12 @@ def test_what_it_says_to_be_plain_survives_being_written(
         style = config.style()
         for element in config.objects():
             bare = config.normalised(element)
-            if style.referenced or not plain.says_all(bare):
+            if style.referenced or not plain.is_round_trip_safe(bare):
                 continue
             plain_ones += 1
             with monkeypatch.context() as patch:
-                patch.setattr("hashell.grammar.configuration.says_all", lambda element: False)
-                assert config._faithful(element, bare, _keyword(element), style), etree.tostring(element)
+                patch.setattr("hashell.grammar.configuration.is_round_trip_safe", lambda element: False)
+                assert config._survives_round_trip(element, bare, _keyword(element), style), etree.tostring(element)
     assert plain_ones > 100
 
 
@@ -175,9 +175,9 @@ def test_what_is_not_plain(change: object) -> None:
         'name="x" value="1"/></instance_attributes><operations><op id="o" name="monitor" interval="10s"/></operations>'
         "</primitive>"
     )
-    assert plain.says_all(element)
+    assert plain.is_round_trip_safe(element)
     change(element)  # type: ignore[operator]
-    assert not plain.says_all(element)
+    assert not plain.is_round_trip_safe(element)
 
 
 @given(st.text(alphabet="ab '\"\\=\t#é\x1f", max_size=24))

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model import acl
 from hashell.model.document import CallOption, Rc
-from hashell.model.request.apply import CibRequest, Surroundings, perform, perform_query
+from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
 from hashell.model.xmltext import compact, parse
 
 ACLS = (
@@ -27,7 +27,7 @@ CIB = (
     '<nvpair id="a-pw" name="password" value="secret"/></meta_attributes></primitive>'
     '<primitive id="b" class="ocf" type="D"/></resources><constraints/>' + ACLS + "</configuration><status/></cib>"
 )
-AROUND = Surroundings(groups=lambda user: ("spies",) if user == "sid" else ())
+AROUND = RequestContext(groups=lambda user: ("spies",) if user == "sid" else ())
 
 
 def read(user: str) -> tuple[int, str]:
@@ -42,8 +42,8 @@ def change(user: str, op: str, data: str | None, section: str | None = "resource
 
 def test_superusers_and_clusters_without_acls_are_free():
     cib = parse(CIB)
-    assert not acl.needed(cib, "root") and not acl.needed(cib, "hacluster") and not acl.needed(cib, None)
-    assert acl.needed(cib, "joe") and not acl.needed(parse(CIB.replace('"true"', '"false"')), "joe")
+    assert not acl.applies_to(cib, "root") and not acl.applies_to(cib, "hacluster") and not acl.applies_to(cib, None)
+    assert acl.applies_to(cib, "joe") and not acl.applies_to(parse(CIB.replace('"true"', '"false"')), "joe")
 
 
 def test_denied_parts_are_cut_out():

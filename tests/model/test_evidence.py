@@ -66,7 +66,7 @@ def test_output_is_not_attributed_to_a_later_result() -> None:
 
 
 def test_denying_a_resource_hides_its_records() -> None:
-    visible = acl.readable(make_cib(1000), "guest", ())
+    visible = acl.filter_readable(make_cib(1000), "guest", ())
     assert visible is not None and b"busy" not in etree.tostring(visible)
     assert not list(evidence.read_records(visible, "n1"))
 

@@ -6,12 +6,12 @@ import pytest
 from lxml import etree
 
 from hashell.model.featureset import (
-    held_feature_set,
-    kept_feature_set,
+    downgrade_node_states,
+    effective_feature_set,
+    feature_set_in_patch,
     newest_schema,
     older_members,
-    told_by,
-    with_flags,
+    pinned_feature_set,
 )
 from hashell.model.version import FEATURE_SET
 
@@ -29,12 +29,12 @@ from hashell.model.version import FEATURE_SET
     ],
 )
 def test_kept(told: str | None, kept: str) -> None:
-    assert kept_feature_set(told) == kept
+    assert effective_feature_set(told) == kept
 
 
 def test_held() -> None:
-    assert held_feature_set(etree.Element("cib", crm_feature_set="3.16.1")) == "3.16.1"
-    assert held_feature_set(etree.Element("cib", crm_feature_set=FEATURE_SET)) == ""
+    assert pinned_feature_set(etree.Element("cib", crm_feature_set="3.16.1")) == "3.16.1"
+    assert pinned_feature_set(etree.Element("cib", crm_feature_set=FEATURE_SET)) == ""
 
 
 def test_schemas() -> None:
@@ -47,8 +47,8 @@ def test_told_by_a_change_of_the_root() -> None:
         '<change operation="modify" path="/cib"><change-result><cib crm_feature_set="3.16.1"/></change-result></change>'
     )
     other = '<change operation="modify" path="/cib/status"><change-result><status/></change-result></change>'
-    assert told_by(etree.fromstring(f"<diff>{other}{root}</diff>")) == "3.16.1"
-    assert told_by(etree.fromstring(f"<diff>{other}</diff>")) == ""
+    assert feature_set_in_patch(etree.fromstring(f"<diff>{other}{root}</diff>")) == "3.16.1"
+    assert feature_set_in_patch(etree.fromstring(f"<diff>{other}</diff>")) == ""
 
 
 def test_states_with_flags() -> None:
@@ -57,7 +57,7 @@ def test_states_with_flags() -> None:
         '<node_state in_ccm="0" crmd="1795431582"/></status>'
     )
     status = etree.fromstring(text)
-    with_flags(status)
+    downgrade_node_states(status)
     assert [(state.get("in_ccm"), state.get("crmd")) for state in status] == [
         ("true", "offline"),
         ("false", None),

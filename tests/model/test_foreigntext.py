@@ -7,10 +7,16 @@ import bz2
 import pytest
 from lxml import etree
 
-from hashell.model.foreigntext import FROM_GUESTS, FROM_OURS, ForeignTextError, check_unpacked, parse_foreign
+from hashell.model.foreigntext import (
+    PRIVILEGED_XML_LIMITS,
+    UNPRIVILEGED_XML_LIMITS,
+    UntrustedXmlError,
+    check_unpacked,
+    parse_untrusted,
+)
 from hashell.model.xmltext import compact, parse
 
-BOTH = pytest.mark.parametrize("limits", [FROM_GUESTS, FROM_OURS], ids=["guests", "ours"])
+BOTH = pytest.mark.parametrize("limits", [UNPRIVILEGED_XML_LIMITS, PRIVILEGED_XML_LIMITS], ids=["guests", "ours"])
 
 
 def _attributes(count: int) -> bytes:
@@ -40,13 +46,13 @@ def test_the_status_of_two_thousand_resources_is_read(limits) -> None:
     text = _status(2000, 5)
     assert len(text) > 5_000_000
     check_unpacked(len(text), len(bz2.compress(text, 4)), limits)
-    assert compact(parse_foreign(text, limits)).encode() == text
+    assert compact(parse_untrusted(text, limits)).encode() == text
 
 
 @BOTH
 @pytest.mark.parametrize("text", [b"<a> <b c='d'/>\n</a>", "<a b='ä'/>".encode(), b"<?xml version='1.0'?><a>t</a>"])
 def test_what_is_harmless_is_read_as_ever(limits, text) -> None:
-    assert compact(parse_foreign(text, limits)) == compact(parse(text))
+    assert compact(parse_untrusted(text, limits)) == compact(parse(text))
 
 
 @BOTH
@@ -56,37 +62,37 @@ def test_what_is_harmless_is_read_as_ever(limits, text) -> None:
         ("document type", lambda: b'<!DOCTYPE a [<!ENTITY b "c">]><a d="&b;"/>'),
         ("attributes", lambda: _attributes(2001)),
         ("attributes", lambda: _attributes(100_000)),
-        ("longer than", lambda: b"<a/>" + b" " * FROM_OURS.size),
+        ("longer than", lambda: b"<a/>" + b" " * PRIVILEGED_XML_LIMITS.size),
     ],
     ids=["entity", "2001 attributes", "100000 attributes", "long"],
 )
 def test_what_costs_more_than_its_length_is_refused(limits, what, text) -> None:
-    with pytest.raises(ForeignTextError, match=what):
-        parse_foreign(text(), limits)
+    with pytest.raises(UntrustedXmlError, match=what):
+        parse_untrusted(text(), limits)
 
 
 def test_guests_have_less_room() -> None:
     for text in (_attributes(201), b"<a>" + b"<b/>" * 300_000 + b"</a>"):
-        parse_foreign(text, FROM_OURS)
-        with pytest.raises(ForeignTextError):
-            parse_foreign(text, FROM_GUESTS)
+        parse_untrusted(text, PRIVILEGED_XML_LIMITS)
+        with pytest.raises(UntrustedXmlError):
+            parse_untrusted(text, UNPRIVILEGED_XML_LIMITS)
     deep = b"<a>" * 300 + b"</a>" * 300
-    parse_foreign(deep, FROM_OURS)
+    parse_untrusted(deep, PRIVILEGED_XML_LIMITS)
     with pytest.raises(etree.XMLSyntaxError, match="depth"):
-        parse_foreign(deep, FROM_GUESTS)
+        parse_untrusted(deep, UNPRIVILEGED_XML_LIMITS)
 
 
 @BOTH
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-7", "cp037"])
 def test_no_encoding_hides_a_document_type(limits, encoding) -> None:
     text = f'<?xml version="1.0" encoding="{encoding}"?><!DOCTYPE a [<!ENTITY b "c">]><a d="&b;"/>'
-    with pytest.raises((ForeignTextError, etree.XMLSyntaxError)):
-        parse_foreign(text.encode(encoding), limits)
+    with pytest.raises((UntrustedXmlError, etree.XMLSyntaxError)):
+        parse_untrusted(text.encode(encoding), limits)
 
 
 @BOTH
 def test_a_bomb_is_refused_by_what_it_says(limits) -> None:
-    with pytest.raises(ForeignTextError, match="3000 compressed bytes would become"):
+    with pytest.raises(UntrustedXmlError, match="3000 compressed bytes would become"):
         check_unpacked(limits.size, 3000, limits)
-    with pytest.raises(ForeignTextError, match="longer than"):
+    with pytest.raises(UntrustedXmlError, match="longer than"):
         check_unpacked(limits.size + 1, limits.size, limits)

@@ -24,7 +24,7 @@ def test_fields_are_those_of_all_classes_in_their_order() -> None:
     said = Refused(what="it")
     assert said.as_dict() == {"place": "", "what": "it", "reason": "no reason"}
     assert repr(said) == "Refused(place='', what='it', reason='no reason')"
-    assert said.but(reason="so").as_dict() == {"place": "", "what": "it", "reason": "so"}
+    assert said.copy_with(reason="so").as_dict() == {"place": "", "what": "it", "reason": "so"}
 
 
 def test_equal_is_what_has_the_same_class_and_values() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import hashell
-from hashell.model.patterns import PatternError, extended, general
+from hashell.model.patterns import PatternError, compile_posix, compile_re2
 
 _EXTENDED = 1  #: REG_EXTENDED
 _PIECES = [
@@ -37,7 +37,7 @@ def _by_c(pattern: str, text: str) -> tuple[int, int] | None | str:
 
 def _by_ours(pattern: str, text: str) -> tuple[int, int] | None | str:
     try:
-        found = extended(pattern).search(text)
+        found = compile_posix(pattern).search(text)
     except PatternError:
         return "no expression"
     return found.span() if found else None  # type: ignore[attr-defined]
@@ -52,7 +52,7 @@ def test_random_expressions_mean_what_the_c_library_says() -> None:
 
 
 def test_parts_of_a_match() -> None:
-    found = extended("^(vip|ip)-([a-z]+)([0-9])?$").search("vip-web")
+    found = compile_posix("^(vip|ip)-([a-z]+)([0-9])?$").search("vip-web")
     assert found is not None and [found.group(n) for n in range(3)] == ["vip-web", "vip", "web"]
     assert found.groups() == ("vip", "web", None)
 
@@ -63,7 +63,7 @@ def test_parts_of_a_match() -> None:
 def test_no_expression_takes_for_ever(pattern: str) -> None:
     """Each of them keeps Python's `re` busy for longer than this test may take."""
     text = "a" * 60 + "b"
-    assert extended(pattern).search(text) is None and general(pattern).search(text) is None
+    assert compile_posix(pattern).search(text) is None and compile_re2(pattern).search(text) is None
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_no_expression_takes_for_ever(pattern: str) -> None:
 )
 def test_what_would_take_too_much_is_refused_with_a_reason(pattern: str) -> None:
     with pytest.raises(PatternError, match="[a-z]"):
-        extended(pattern)
+        compile_posix(pattern)
 
 
 # --- only our own expressions go to `re`

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.model.xmltext import parse
 
 
@@ -22,4 +22,7 @@ from hashell.model.xmltext import parse
     ],
 )
 def test_waiting(pairs: list[tuple[str, str]], waiting: int) -> None:
-    assert waiting_ms([parse(f'<nvpair name="{name}" value="{value}"/>') for name, value in pairs], 7000) == waiting
+    assert (
+        read_watchdog_option_ms([parse(f'<nvpair name="{name}" value="{value}"/>') for name, value in pairs], 7000)
+        == waiting
+    )

@@ -6,23 +6,27 @@ import pytest
 
 from hashell.deploy.migration import marks
 from hashell.grammar.cib import Cib
-from hashell.model.turns import Turn, in_maintenance, in_standby, turns_in
+from hashell.model.turns import RollingMarker, find_rolling_markers, in_maintenance, in_standby
 from tests.deploy.migration.world import World
 
 
-@pytest.mark.parametrize("turn", [Turn("node2", "hashell", "node1"), Turn("node1", "run", "")])
-def test_a_node_in_its_turn(turn: Turn) -> None:
+@pytest.mark.parametrize("turn", [RollingMarker("node2", "hashell", "node1"), RollingMarker("node1", "run", "")])
+def test_a_node_in_its_turn(turn: RollingMarker) -> None:
     cib: Cib = World().cib
-    marks.set_standby(cib, Turn(turn.node, "pacemaker", "node3"))
+    marks.set_standby(cib, RollingMarker(turn.node, "pacemaker", "node3"))
     marks.set_standby(cib, turn)
-    assert turns_in(cib.root) == [turn] and in_standby(cib.root) == [turn.node] and not in_maintenance(cib.root)
+    assert (
+        find_rolling_markers(cib.root) == [turn]
+        and in_standby(cib.root) == [turn.node]
+        and not in_maintenance(cib.root)
+    )
     marks.end_standby(cib, turn.node)
-    assert not turns_in(cib.root)
+    assert not find_rolling_markers(cib.root)
 
 
 def test_a_cluster_that_is_left_alone() -> None:
-    cib, turn = World().cib, Turn("", "install", "node3")
+    cib, turn = World().cib, RollingMarker("", "install", "node3")
     marks.set_maintenance(cib, turn)
-    assert turns_in(cib.root) == [turn] and in_maintenance(cib.root) and not in_standby(cib.root)
+    assert find_rolling_markers(cib.root) == [turn] and in_maintenance(cib.root) and not in_standby(cib.root)
     marks.end_maintenance(cib)
-    assert not turns_in(cib.root)
+    assert not find_rolling_markers(cib.root)

@@ -15,7 +15,7 @@ from hashell.model.durations import (
     readable_interval,
 )
 from hashell.model.scores import INFINITY, add_scores, parse_score, score, score_text
-from hashell.model.values import boolean, in_64_bits, integer, is_true, min_integer
+from hashell.model.values import boolean, fits_64_bits, integer, is_true, min_integer
 
 
 @pytest.mark.parametrize(
@@ -139,4 +139,4 @@ def test_options_with_invalid_values_are_at_their_default() -> None:
 def test_no_number_is_too_long_or_too_odd(text: str) -> None:
     bound = {"9" * 5000: 2**63 - 1, "-" + "9" * 5000: -(2**63), "0" * 5000 + "7": 7}
     assert integer(text, 5) == bound.get(text, 5)
-    assert in_64_bits(text) is (text.startswith("0"))
+    assert fits_64_bits(text) is (text.startswith("0"))

@@ -21,7 +21,7 @@ from hashell.exporter import health
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import build_parser as exporter
-from hashell.model.featureset import kept_feature_set
+from hashell.model.featureset import effective_feature_set
 from hashell.model.schema import schema_names
 from hashell.model.xmltext import pretty
 from hashell.shell.commandline import option_names
@@ -84,7 +84,7 @@ def metrics() -> set[str]:
 
 def wire() -> set[str]:
     """With whom a node forms one cluster."""
-    oldest = kept_feature_set("3.16.1")  # Pacemaker 2.1.5
+    oldest = effective_feature_set("3.16.1")  # Pacemaker 2.1.5
     return {
         f"feature set {oldest}",
         f"remote protocol {PROTOCOL_VERSION}",

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.diagnostics import HashellError
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.ra.lsb import LsbClass, header
+from hashell.ra.lsb import LsbClass, parse_init_info
 from hashell.ra.service import ServiceClass
 from hashell.ra.systemd import SystemdClass
 
@@ -79,7 +79,7 @@ async def test_metadata_is_made_of_the_header(scripts: Scripts):
 
 
 def test_a_script_without_header_has_no_fields():
-    assert header("#!/bin/sh\necho # Provides: x\n") == {}
+    assert parse_init_info("#!/bin/sh\necho # Provides: x\n") == {}
 
 
 async def test_service_takes_the_script_before_the_unit(scripts: Scripts, tmp_path: Path):

@@ -36,13 +36,13 @@ def leave_behind(folder: Path, record: AgentRecord) -> tuple[subprocess.Popen[by
 async def test_the_agent_is_killed_with_its_group_and_the_service_goes_on(tmp_path: Path) -> None:
     agent, helper, service = leave_behind(tmp_path, AgentRecord(tmp_path / "agents"))
     try:
-        assert await AgentRecord(tmp_path / "agents").end_former() == 1
+        assert await AgentRecord(tmp_path / "agents").kill_orphans() == 1
         assert agent.wait(30) == -signal.SIGKILL
         async with asyncio.timeout(30):
             while runs(helper):
                 await asyncio.sleep(0.01)
         assert runs(service)
-        assert await AgentRecord(tmp_path / "agents").end_former() == 0
+        assert await AgentRecord(tmp_path / "agents").kill_orphans() == 0
     finally:
         os.kill(service, signal.SIGKILL)
         assert agent.stdout is not None
@@ -56,7 +56,7 @@ async def test_a_process_id_that_was_given_again_is_spared(tmp_path: Path) -> No
         AgentRecord(folder).began(stranger.pid)
         noted = folder / str(stranger.pid)
         noted.write_text(str(int(noted.read_text()) - 1))
-        assert await AgentRecord(folder).end_former() == 0
+        assert await AgentRecord(folder).kill_orphans() == 0
         assert runs(stranger.pid) and not list(folder.iterdir())
     finally:
         stranger.kill()

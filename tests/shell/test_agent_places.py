@@ -23,8 +23,8 @@ def test_ours_are_not_for_a_pacemaker_that_is_stopped(
         program.touch()
     monkeypatch.setattr(systemtools, "is_real_tool", partial(systemtools.is_real_tool, directory=program.parent))
     nobody = NodeSettings(ipc_prefix=f"nobody-{tmp_path.name[-12:]}-")
-    assert agents._runs_ours(nobody) is not installed
-    assert agents._runs_ours(NodeSettings(ipc_prefix=nobody.ipc_prefix, embedded=True))
+    assert agents._has_bundled_agents(nobody) is not installed
+    assert agents._has_bundled_agents(NodeSettings(ipc_prefix=nobody.ipc_prefix, embedded=True))
 
 
 def test_agents_of_an_embedded_cluster_are_there_before_it_runs(

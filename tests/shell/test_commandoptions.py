@@ -13,8 +13,8 @@ from hashell.shell import commands
 from hashell.shell.commandline import parse_options
 from hashell.shell.commandoptions import Option, OptionError, parse_arguments
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
-from hashell.shell.meaning import meaning_of
+from hashell.shell.commandtypes import iter_unique_levels
+from hashell.shell.meaning import classify_command
 from tests.hashellcommand import Hashell
 
 OPTIONS = (Option("-y --yes", ""), Option("-n --name", "", "NAME"), Option("--nodes", "", "N", implied="3"))
@@ -71,7 +71,11 @@ def test_a_stored_value_may_look_like_the_format_option(hashell: Hashell, cib_fi
 
 
 def test_an_abbreviated_option_is_confirmed_like_the_full_one() -> None:
-    assert meaning_of(["cluster", "stop", "--al"]).grave == meaning_of(["cluster", "stop", "--all"]).grave != ""
+    assert (
+        classify_command(["cluster", "stop", "--al"]).grave
+        == classify_command(["cluster", "stop", "--all"]).grave
+        != ""
+    )
 
 
 def complete(hashell: Hashell, line: str) -> set[str]:
@@ -101,7 +105,7 @@ def test_completion_knows_options_and_their_values(hashell: Hashell, line: str, 
 
 
 def test_every_option_in_a_usage_line_is_completed(hashell: Hashell) -> None:
-    for path, level in shown_levels(root_level()):
+    for path, level in iter_unique_levels(root_level()):
         for command in level.commands:
             documented = set(re.findall(r"(?<=[ \[|])--?[A-Za-z][\w-]*", command.help.partition("\n\n")[0]))
             if documented and not command.statement:

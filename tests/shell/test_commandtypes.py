@@ -10,7 +10,7 @@ import pytest
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command
 from hashell.shell.execute import help_text, level_help
-from hashell.shell.output import table
+from hashell.shell.output import format_table
 
 COMMANDS = [("/".join((*path, c.name)), c) for path, level in root_level().walk() for c in level.commands]
 
@@ -34,7 +34,7 @@ def test_level_help_lists_everything() -> None:
 
 
 def test_names_of_any_length_stand_apart_from_what_is_said_of_them() -> None:
-    assert table([("a", "one"), ("a-name-that-is-longer", "two")], least=4) == [
+    assert format_table([("a", "one"), ("a-name-that-is-longer", "two")], least=4) == [
         "  a                      one",
         "  a-name-that-is-longer  two",
     ]

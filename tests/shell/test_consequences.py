@@ -13,7 +13,7 @@ from runningcib import let_run
 from hashell.client.diagnostics import Warned
 from hashell.grammar.lines import logical_lines
 from hashell.model.commandcodes import ExitCode
-from hashell.shell.consequences import tell_doubled
+from hashell.shell.consequences import warn_of_duplicate_starts
 from hashell.shell.execute import run_line
 from hashell.shell.session import Session
 from hashell.status.ring.lease import LeaseView
@@ -112,7 +112,7 @@ def test_the_plan_says_what_a_lost_node_means_where_nodes_have_a_lease(
     typed("primitive ip IPaddr2 params ip=192.0.2.1")
     said = "ip is without service for about 0.4 s when its node is lost (lease)"
     for view in (None, lease):
-        monkeypatch.setattr("hashell.shell.consequences.ring_lease", lambda session, view=view: view)
+        monkeypatch.setattr("hashell.shell.consequences.read_lease_state", lambda session, view=view: view)
         typed("commit --plan")
         assert (said in capsys.readouterr().out) is (view is lease)
 
@@ -125,5 +125,5 @@ def test_who_is_connected_by_pacemaker_is_named_before_its_services_run_twice(ou
     told: list[Warned] = []
     session = SimpleNamespace(run=lambda answer: answer, tell=told.append)
     session.cluster = lambda: SimpleNamespace(is_ours=lambda host: ours and host == "n1")
-    assert tell_doubled(session, before, after) is not ours  # type: ignore[arg-type]
+    assert warn_of_duplicate_starts(session, before, after) is not ours  # type: ignore[arg-type]
     assert ["n1" in each.message and "node standby r1" in each.hint for each in told] == ([] if ours else [True])

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.grammar.lines import logical_lines
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.directions import from_here, without_prompt
+from hashell.shell.directions import adapt_hint_to_batch, adapt_hint_to_level
 from hashell.shell.execute import run_line
 from hashell.shell.session import Session
 from tests.hashellcommand import Hashell
@@ -45,11 +45,11 @@ from tests.hashellcommand import Hashell
     ],
 )
 def test_a_hint_works_where_one_stands(hint: str, path: str, outside: bool, wanted: str) -> None:
-    assert from_here(hint, root_level(), path.split(), outside) == wanted
+    assert adapt_hint_to_level(hint, root_level(), path.split(), outside) == wanted
 
 
 def test_who_has_no_prompt_gives_it_again_by_force() -> None:
-    assert without_prompt("install it; `configure commit force` takes it without") == (
+    assert adapt_hint_to_batch("install it; `configure commit force` takes it without") == (
         "install it; the option -F takes it without"
     )
 

@@ -14,10 +14,10 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import nodes, roles, values
 from hashell.model.diagnostics import HashellError
-from hashell.shell.commands.freeing import agree_to_edit
+from hashell.shell.commands.freeing import confirm_edit
 from hashell.shell.session import Session
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.leaving import check_leaves_nothing, fenced_by_stop, left_by_stop
+from hashell.status.simulation.leaving import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 
@@ -41,7 +41,7 @@ def cib(hashell: Hashell, cib_file: Path) -> etree._Element:
 def questions(cib: etree._Element, edit: Callable[[Cib], object]) -> list[str]:
     asked: list[str] = []
     session = SimpleNamespace(has_agreed=False, confirm=asked.append)
-    agree_to_edit(cast(Session, session), cib, edit)
+    confirm_edit(cast(Session, session), cib, edit)
     return asked
 
 
@@ -96,13 +96,13 @@ def test_what_follows_when_the_quorum_is_back_is_asked_now(cib: etree._Element) 
 
 
 def test_a_maintenance_that_ends_with_the_stop_of_its_node(cib: etree._Element) -> None:
-    assert fenced_by_stop(cib, ["node1"]) == []
+    assert find_fenced_by_stop(cib, ["node1"]) == []
     attributes = '<instance_attributes id="i"><nvpair id="m" name="maintenance" value="true"/></instance_attributes>'
     state = cib.find("status/node_state[@uname='node1']")
     state.append(etree.fromstring(f'<transient_attributes id="1">{attributes}</transient_attributes>'))
-    assert fenced_by_stop(cib, ["node1"]) == ["node1"] and fenced_by_stop(cib, ["node2"]) == []
+    assert find_fenced_by_stop(cib, ["node1"]) == ["node1"] and find_fenced_by_stop(cib, ["node2"]) == []
     nodes.set_node_attribute(Cib(cib), "node1", "maintenance", "true")
-    assert fenced_by_stop(cib, ["node1"]) == []
+    assert find_fenced_by_stop(cib, ["node1"]) == []
 
 
 @pytest.mark.parametrize(
@@ -165,8 +165,8 @@ def test_however_the_connection_of_a_remote_node_stops(
 
 
 def test_also_by_the_stop_of_the_last_node_that_may_hold_it(with_remote: etree._Element) -> None:
-    assert left_by_stop(with_remote, ["node1"]) == ""
-    assert left_by_stop(with_remote, ["node1", "node2", "node3"]).startswith("far would go on running")
+    assert describe_stop_risk(with_remote, ["node1"]) == ""
+    assert describe_stop_risk(with_remote, ["node1", "node2", "node3"]).startswith("far would go on running")
 
 
 def test_a_script_is_warned(with_remote: etree._Element, hashell: Hashell, cib_file: Path) -> None:

@@ -9,26 +9,26 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.authoring.knowledge import Knowledge, Snapshot
-from hashell.authoring.marks import first_fault, paint
+from hashell.authoring.knowledge import CompletionCache, Snapshot
+from hashell.authoring.marks import first_error_span, paint
 from hashell.grammar.configuration import Configuration
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Level
-from hashell.shell.highlight import spans
+from hashell.shell.highlight import highlight_spans
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Session
-from hashell.shell.toolbar import toolbar
+from hashell.shell.toolbar import render_toolbar
 from tests.hashellcommand import Hashell
 
 SETUP = "primitive web ocf:hashell:webserver port=8080\nprimitive db Dummy\nprimitive x Dummy\ngroup g x\n"
 
 
 @pytest.fixture
-def knowledge(hashell: Hashell, cib_file: Path) -> Iterator[Knowledge]:
+def knowledge(hashell: Hashell, cib_file: Path) -> Iterator[CompletionCache]:
     """Knowledge without its thread: what a thread would have found is put in."""
     assert hashell("configure", stdin=SETUP).code == 0
     reader = PromptReader(Session())
-    made = Knowledge(lambda: reader, lambda: None)
+    made = CompletionCache(lambda: reader, lambda: None)
     for job in (("cib", ""), ("agents", ""), ("info", "ocf:hashell:webserver")):
         made.learn(reader, *job)
     yield made
@@ -41,9 +41,9 @@ def level(name: str) -> Level:
     return found
 
 
-def fault(knowledge: Knowledge, where: str, text: str) -> tuple[str, str] | None:
+def fault(knowledge: CompletionCache, where: str, text: str) -> tuple[str, str] | None:
     """(the marked word, the message)."""
-    found = first_fault(spans(text, level(where), knowledge))
+    found = first_error_span(highlight_spans(text, level(where), knowledge))
     return (text[found.start : found.end], found.message) if found else None
 
 
@@ -73,7 +73,7 @@ def fault(knowledge: Knowledge, where: str, text: str) -> tuple[str, str] | None
     ],
 )
 def test_faults_are_marked_where_they_are(
-    knowledge: Knowledge, where: str, text: str, word: str | None, message: str
+    knowledge: CompletionCache, where: str, text: str, word: str | None, message: str
 ) -> None:
     found = fault(knowledge, where, text)
     assert (found[0] if found else None) == word, found
@@ -106,12 +106,12 @@ def test_faults_are_marked_where_they_are(
         "rsc_ticket t T: we",
     ],
 )
-def test_what_is_not_finished_is_not_wrong(knowledge: Knowledge, text: str) -> None:
+def test_what_is_not_finished_is_not_wrong(knowledge: CompletionCache, text: str) -> None:
     found = fault(knowledge, "configure", text)
     assert found is None or text == "resource:", found
 
 
-def test_a_misspelt_agent_is_marked_once_it_is_known_that_there_is_none(knowledge: Knowledge) -> None:
+def test_a_misspelt_agent_is_marked_once_it_is_known_that_there_is_none(knowledge: CompletionCache) -> None:
     text = "primitive n ocf:hashell:webservr "
     assert fault(knowledge, "configure", text) is None
     reader = PromptReader(Session())
@@ -121,9 +121,9 @@ def test_a_misspelt_agent_is_marked_once_it_is_known_that_there_is_none(knowledg
     assert word == "ocf:hashell:webservr" and "did you mean 'ocf:hashell:webserver'?" in message
 
 
-def test_the_kinds_of_words(knowledge: Knowledge) -> None:
+def test_the_kinds_of_words(knowledge: CompletionCache) -> None:
     text = "configure primitive n Dummy params state=/a op monitor interval=10s"
-    kinds = {text[s.start : s.end]: s.kind for s in spans(text, root_level(), knowledge)}
+    kinds = {text[s.start : s.end]: s.kind for s in highlight_spans(text, root_level(), knowledge)}
     assert kinds == {
         "configure": "level",
         "primitive": "command",
@@ -138,20 +138,20 @@ def test_the_kinds_of_words(knowledge: Knowledge) -> None:
         "10s": "value",
     }
     text = "location l web 100: node1"
-    kinds = {text[s.start : s.end]: s.kind for s in spans(text, level("configure"), knowledge)}
+    kinds = {text[s.start : s.end]: s.kind for s in highlight_spans(text, level("configure"), knowledge)}
     assert kinds["web"] == "reference" and kinds["100:"] == "score" and kinds["node1"] == "node"
 
 
-def test_painting_keeps_every_character(knowledge: Knowledge) -> None:
+def test_painting_keeps_every_character(knowledge: CompletionCache) -> None:
     for text in ("", "configure \\\n  show", "# c\nprimitive n Dummy \\\n x=1", "group g2 nosuch  "):
-        assert "".join(piece for _, piece in paint(text, spans(text, root_level(), knowledge), str)) == text
+        assert "".join(piece for _, piece in paint(text, highlight_spans(text, root_level(), knowledge), str)) == text
 
 
-def test_pasted_lines_are_looked_at_each_at_its_level(knowledge: Knowledge) -> None:
+def test_pasted_lines_are_looked_at_each_at_its_level(knowledge: CompletionCache) -> None:
     assert fault(knowledge, "", "configure\nprimitive n Dummy\ngroup h n2 web\n") == ("n2", "n2 does not exist")
 
 
-def test_nothing_is_read_for_a_key(knowledge: Knowledge, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_read_for_a_key(knowledge: CompletionCache, monkeypatch: pytest.MonkeyPatch) -> None:
     """With all doors closed the candidates, marks and the toolbar are the same."""
     from hashell.shell.completion import complete
 
@@ -185,24 +185,24 @@ def test_nothing_is_read_for_a_key(knowledge: Knowledge, monkeypatch: pytest.Mon
     assert [complete(knowledge, root, root, line) for line in lines] == before
     assert before[0] and before[1] and before[2]
     assert fault(knowledge, "", "resource stop nosuch ") is not None
-    assert toolbar(knowledge.snapshot, 0, "", 80)
+    assert render_toolbar(knowledge.snapshot, 0, "", 80)
 
 
 def test_the_toolbar_fits_and_keeps_what_matters() -> None:
     cib = Configuration(etree.fromstring("<cib><configuration/></cib>"))
     seen = Snapshot(cib, "a-long-name-of-a-cluster", "node1", live=True, nodes=3, online=2, problems=4)
-    assert toolbar(seen, 0, "", 200)[-1][1] == "4 problems: status"
-    assert toolbar(seen, 0, "", 200, top=False)[-1][1] == "4 problems"  # there is no `status` at other levels
+    assert render_toolbar(seen, 0, "", 200)[-1][1] == "4 problems: status"
+    assert render_toolbar(seen, 0, "", 200, top=False)[-1][1] == "4 problems"  # there is no `status` at other levels
     for columns in (200, 80, 40, 20):
-        text = "".join(piece for _, piece in toolbar(seen, 3, "", columns))
+        text = "".join(piece for _, piece in render_toolbar(seen, 3, "", columns))
         assert "NO quorum" in text and (len(text) <= columns or columns == 20)
-    assert "DC node1" in "".join(piece for _, piece in toolbar(seen, 3, "", 200))
-    assert "node2 may be serving" in [text for _, text in toolbar(replace(seen, unseen="node2"), 3, "", 80)]
-    assert len("".join(p for _, p in toolbar(seen, 3, "x" * 300, 80))) == 80
+    assert "DC node1" in "".join(piece for _, piece in render_toolbar(seen, 3, "", 200))
+    assert "node2 may be serving" in [text for _, text in render_toolbar(replace(seen, unseen="node2"), 3, "", 80)]
+    assert len("".join(p for _, p in render_toolbar(seen, 3, "x" * 300, 80))) == 80
 
 
 def test_what_the_fencer_reads_of_every_device_is_not_marked(
-    knowledge: Knowledge, monkeypatch: pytest.MonkeyPatch
+    knowledge: CompletionCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(knowledge, "parameters", lambda agent: {})
     device = "primitive f stonith:fence_embedded pcmk_host_list=n1 pcmk_off_timeout=9s "

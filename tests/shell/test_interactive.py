@@ -18,10 +18,10 @@ from prompt_toolkit.document import Document
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
-from hashell.authoring.knowledge import Knowledge
-from hashell.authoring.typed import joined, unfinished
+from hashell.authoring.knowledge import CompletionCache
+from hashell.authoring.typed import join_continuations, needs_continuation
 from hashell.shell.completionvalues import SessionValues
-from hashell.shell.interactive import Prompt, TableCompleter, fuzzy, history_file, run_interactive
+from hashell.shell.interactive import Prompt, TableCompleter, fuzzy_search, history_file, run_interactive
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Session
 from tests.hashellcommand import Hashell
@@ -176,7 +176,7 @@ async def test_completion_asks_the_cluster_while_the_prompt_runs(hashell: Hashel
 async def test_completion_sees_the_cluster_as_it_is_now(hashell: Hashell, cib_file: Path) -> None:
     session = Session()
     reader = PromptReader(session)
-    knowledge = Knowledge(lambda: reader, lambda: None)
+    knowledge = CompletionCache(lambda: reader, lambda: None)
     completer = TableCompleter(session, knowledge)
 
     def texts() -> list[str]:
@@ -245,7 +245,7 @@ def test_fuzzy(pattern: str, expected: list[str]) -> None:
         "zz": ["a", "z"],
         "WEB": ["web x", "w.e.b", "the web"],
     }[pattern]
-    assert fuzzy(pattern, lines)[:2] == expected
+    assert fuzzy_search(pattern, lines)[:2] == expected
 
 
 @pytest.mark.parametrize(
@@ -261,7 +261,7 @@ def test_fuzzy(pattern: str, expected: list[str]) -> None:
     ],
 )
 def test_what_goes_on_in_the_next_line(text: str, more: bool) -> None:
-    assert unfinished(text) is more
+    assert needs_continuation(text) is more
 
 
 @pytest.mark.parametrize(
@@ -269,7 +269,7 @@ def test_what_goes_on_in_the_next_line(text: str, more: bool) -> None:
     [("a \\\n   b c", "a b c"), ("a\\\n b", "ab"), ("a", "a"), ("a \\\nb \\\n  c", "a b c"), ("show\nprim", "prim")],
 )
 def test_joined(text: str, expected: str) -> None:
-    assert joined(text) == expected
+    assert join_continuations(text) == expected
 
 
 def test_on_a_real_terminal(hashell: Hashell, cib_file: Path, tmp_path: Path) -> None:

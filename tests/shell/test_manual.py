@@ -12,7 +12,7 @@ import pytest
 from walk import prepare
 
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Command, shown_levels
+from hashell.shell.commandtypes import Command, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from tests.hashellcommand import CIB, Hashell
 from tests.lab.harness.examples import WALK, machine_examples
@@ -20,7 +20,10 @@ from tools.pages.man import man_pages
 from tools.pages.manual import page
 
 EXAMPLES = [
-    (path, command) for path, level in shown_levels(root_level()) for command in level.commands if not command.hidden
+    (path, command)
+    for path, level in iter_unique_levels(root_level())
+    for command in level.commands
+    if not command.hidden
 ]
 ON_FILES = [(path, command) for path, command in EXAMPLES if not command.needs]
 
@@ -45,7 +48,7 @@ def test_the_lab_types_every_example_that_needs_a_machine() -> None:
 
 def test_every_level_is_in_the_manual_and_the_man_page() -> None:
     text, pages = page(root_level()), man_pages(root_level())
-    for path, level in shown_levels(root_level()):
+    for path, level in iter_unique_levels(root_level()):
         assert f"## {' '.join(path) or 'The root level'}\n" in text
         of_level = pages[f"man1/{'-'.join(('hashell', *path))}.1"].replace("\\-", "-")
         assert all(f".SS {c.name}\n" in of_level for c in level.commands if not c.hidden and c.name not in PROGRAMS)

@@ -15,12 +15,12 @@ from walk import SETUP
 
 from hashell.cli import main
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
+from hashell.shell.commandtypes import iter_unique_levels
 from tests.hashellcommand import Result
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)
-    for path, level in shown_levels(root_level())
+    for path, level in iter_unique_levels(root_level())
     for command in level.commands
     if command.needs in ("cluster", "embedded")
 }

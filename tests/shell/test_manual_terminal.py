@@ -12,13 +12,13 @@ from walk import prepare
 
 from hashell.cli import main
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
+from hashell.shell.commandtypes import iter_unique_levels
 from tests.hashellcommand import CIB
 from tests.terminal import Terminal
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)
-    for path, level in shown_levels(root_level())
+    for path, level in iter_unique_levels(root_level())
     for command in level.commands
     if command.needs == "terminal"
 }

@@ -6,14 +6,14 @@ import shlex
 
 import pytest
 
-from hashell.model.meaning import Meaning
+from hashell.model.meaning import CommandTraits
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
-from hashell.shell.meaning import meaning_of
+from hashell.shell.commandtypes import iter_unique_levels
+from hashell.shell.meaning import classify_command
 
 
-def meant(command: str) -> Meaning:
-    return meaning_of(shlex.split(command))
+def meant(command: str) -> CommandTraits:
+    return classify_command(shlex.split(command))
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_what_cannot_be_taken_back_wants_the_name(command: str) -> None:
 
 def test_nothing_is_declared_as_two_things() -> None:
     """`changes` is for what makes a cluster act, and needs one; what is tried on a copy needs none."""
-    for path, level in shown_levels(root_level()):
+    for path, level in iter_unique_levels(root_level()):
         for command in level.commands:
             name = " ".join((*path, command.name))
             assert not (command.tells and (command.changes or command.edits or command.confirmed)), name

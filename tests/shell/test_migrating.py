@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.migration.order import Order
+from hashell.deploy.migration.order import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands import migrating, upgrading
 from tests.hashellcommand import parse_words
 
 HOSTS = [Host(name, NodeSettings()) for name in ("node1", "node2")]
-BEGUN = Order("hashell", ["node1", "node2"], standby=False, services=["web"], turn="node2")
+BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"], turn="node2")
 
 
 @pytest.mark.parametrize(
@@ -45,8 +45,8 @@ def test_wrong_words_of_upgrade(words: list[str], said: str) -> None:
         upgrading._parse(parse_words("cluster upgrade", words))
 
 
-def ordered(words: list[str], begun: Order | None = None) -> Order:
-    return migrating._ordered(migrating._parse(parse_words("cluster migrate", words)), begun, HOSTS)
+def ordered(words: list[str], begun: RollingJob | None = None) -> RollingJob:
+    return migrating._build_request(migrating._parse(parse_words("cluster migrate", words)), begun, HOSTS)
 
 
 def test_what_was_begun_goes_on_or_is_turned_round() -> None:
@@ -65,16 +65,18 @@ def test_a_turn_that_was_broken_off_comes_first() -> None:
     with pytest.raises(HashellError, match="the turn of node2 was broken off"):
         ordered(["--to", "hashell", "node1"], BEGUN)
     with pytest.raises(HashellError, match="a migration was broken off"):
-        upgrading._ordered(upgrading._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
+        upgrading._build_request(upgrading._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
     with pytest.raises(HashellError, match="an upgrade was broken off"):
-        ordered(["--to", "hashell"], Order("run", ["node1"]))
+        ordered(["--to", "hashell"], RollingJob("run", ["node1"]))
 
 
 def test_a_machine_that_was_taken_out_in_its_turn_is_not_waited_for() -> None:
-    lost = Order("hashell", ["node1", "node2", "node3"], turn="node3")
+    lost = RollingJob("hashell", ["node1", "node2", "node3"], turn="node3")
     assert ordered(["--to", "pacemaker"], lost).nodes == ["node1", "node2"]
 
 
 def test_a_release_that_is_not_there(tmp_path: Path) -> None:
     with pytest.raises(HashellError, match="there is no"):
-        upgrading._ordered(upgrading._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS)
+        upgrading._build_request(
+            upgrading._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS
+        )

@@ -31,13 +31,15 @@ def test_no_word_is_broken_on_a_terminal() -> None:
 
 def test_further_lines_stay_in_their_column() -> None:
     screen = Screen()
-    Output("plain", stdout=screen).prose("  standby   move all resources off nodes, until online ends it")
+    Output("plain", stdout=screen).print_wrapped("  standby   move all resources off nodes, until online ends it")
     assert screen.getvalue() == "  standby   move all resources off nodes, until\n            online ends it\n"
 
 
 def test_a_paragraph_flows_together() -> None:
     screen = Screen()
-    Output("plain", stdout=screen).prose(f"stop RESOURCE\n\n{'word ' * 15}end\nand more.\n\nExample:\n    stop a")
+    Output("plain", stdout=screen).print_wrapped(
+        f"stop RESOURCE\n\n{'word ' * 15}end\nand more.\n\nExample:\n    stop a"
+    )
     shown = screen.getvalue()
     assert "end and more.\n\nExample:\n    stop a\n" in shown and shown.startswith("stop RESOURCE\n\nword")
 
@@ -45,5 +47,5 @@ def test_a_paragraph_flows_together() -> None:
 def test_results_and_pipes_get_whole_lines() -> None:
     screen, pipe, text = Screen(), io.StringIO(), "x " * 60
     Output("plain", stdout=screen).out(text)
-    Output("plain", stdout=pipe).prose(text)
+    Output("plain", stdout=pipe).print_wrapped(text)
     assert screen.getvalue() == pipe.getvalue() == f"{text}\n"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 from hashell.shell.pcsverbs import EQUIVALENTS
 from tests.hashellcommand import CIB, Hashell, parse_words
 
@@ -54,6 +54,6 @@ def test_every_equivalent_is_a_valid_command(hashell: Hashell) -> None:
         if line.startswith("help "):
             assert hashell(*line.split()).code == 0, line
             continue
-        meaning = meaning_of(line.split())
+        meaning = classify_command(line.split())
         assert meaning.name and line.startswith(meaning.name), line
         parse_words(meaning.name, list(meaning.arguments))

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.secrets import masked
-from hashell.shell.commands.report import _masked, _without_key
+from hashell.model.secrets import redact_named_values
+from hashell.shell.commands.report import _redact, _redact_key
 from hashell.shell.crash import report_crash
-from hashell.shell.interactive import _history, history_file
+from hashell.shell.interactive import _open_history, history_file
 from hashell.shell.reportoptions import read_options
-from hashell.status.history.cache import cache_folder
+from hashell.status.history.cache import history_cache_dir
 from tests.hashellcommand import parse_words
 
 SECRETS = """\
@@ -32,23 +32,23 @@ def mode(path: Path) -> int:
 
 
 def test_a_report_has_the_text_without_its_secrets() -> None:
-    text = masked(SECRETS, read_options(parse_words("report", []), 0).patterns)
+    text = redact_named_values(SECRETS, read_options(parse_words("report", []), 0).patterns)
     assert "Hush" not in text and "more" not in text
     assert text.count("******") == 8 and "192.0.2.1" in text and "ip=192.0.2.2" in text and "'a': 'b'" in text
     for pattern in ("user*", "usern.*", "^(admin|user)name$"):
         patterns = read_options(parse_words("report", ["-p", pattern]), 0).patterns
         assert (
-            masked('<nvpair name="username" value="eve"/> name=x', patterns)
+            redact_named_values('<nvpair name="username" value="eve"/> name=x', patterns)
             == '<nvpair name="username" value="******"/> name=x'
         )
 
 
 def test_a_report_has_no_token_of_an_agent_and_that_of_the_ring() -> None:
     options = read_options(parse_words("report", []), 0)
-    assert "Hush" not in _masked('<cib><nvpair id="a" name="token" value="Hush"/></cib>', options)
-    assert _masked("totem { token: 1000 }", options) == "totem { token: 1000 }"
+    assert "Hush" not in _redact('<cib><nvpair id="a" name="token" value="Hush"/></cib>', options)
+    assert _redact("totem { token: 1000 }", options) == "totem { token: 1000 }"
     log = '++ <nvpair name="token" value="Hush"/>\nOCF_RESKEY_token=Hush\n'
-    assert "Hush" not in _masked(log, options, is_log=True)
+    assert "Hush" not in _redact(log, options, is_log=True)
 
 
 def test_a_crash_file_is_sent_without_the_secrets_of_the_command(
@@ -63,7 +63,7 @@ def test_a_crash_file_is_sent_without_the_secrets_of_the_command(
 
 def test_the_key_of_the_ring_is_left_out() -> None:
     conf = "totem {\n\tkey: abcdef0123\n\tkeyfile: /etc/x\n\ttoken: 1000\n}\n"
-    assert _without_key(conf) == conf.replace("abcdef0123", "******")
+    assert _redact_key(conf) == conf.replace("abcdef0123", "******")
 
 
 def test_the_history_is_private_also_when_it_was_not(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,7 +72,7 @@ def test_the_history_is_private_also_when_it_was_not(tmp_path: Path, monkeypatch
     path.parent.mkdir(parents=True)
     path.write_text("\n# 2026-01-01\n+resource secret x set password hush\n")
     path.chmod(0o644)
-    history = _history()
+    history = _open_history()
     assert mode(path) == 0o600
     path.unlink()
     history.append_string("status")
@@ -83,4 +83,4 @@ def test_what_was_typed_and_unpacked_records_have_a_place_each(monkeypatch: pyte
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     history_file().parent.mkdir()
     history_file().touch()
-    assert cache_folder().is_relative_to(tmp_path)
+    assert history_cache_dir().is_relative_to(tmp_path)

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from hashell.model.diagnostics import HashellError
-from hashell.shell.rehearsal import confined_to
-from hashell.tui.shellcommand import rehearse
+from hashell.shell.rehearsal import build_audit_hook
+from hashell.tui.shellcommand import dry_run_command
 from tests.status.clusters import cluster
 
 #: One of each kind that is declared as a pure change of the CIB.
@@ -28,7 +28,7 @@ TRIED = (
 @pytest.mark.parametrize("command", TRIED)
 def test_a_change_of_the_cib_is_tried(command: str) -> None:
     before = cluster()
-    after = asyncio.run(rehearse(command, before))
+    after = asyncio.run(dry_run_command(command, before))
     assert after.get("epoch") != before.get("epoch")
 
 
@@ -39,7 +39,7 @@ def test_a_change_of_the_cib_is_tried(command: str) -> None:
 def test_what_may_do_more_is_not_run(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     with pytest.raises(HashellError, match="may do more"):
-        asyncio.run(rehearse(command.format(mark=tmp_path / "mark"), cluster()))
+        asyncio.run(dry_run_command(command.format(mark=tmp_path / "mark"), cluster()))
     assert not list(tmp_path.iterdir())
 
 
@@ -55,7 +55,7 @@ def test_what_may_do_more_is_not_run(command: str, tmp_path: Path, monkeypatch: 
     ],
 )
 def test_its_process_is_confined(event: str, arguments: tuple[object, ...], tmp_path: Path) -> None:
-    check = confined_to(tmp_path)
+    check = build_audit_hook(tmp_path)
     with pytest.raises(PermissionError):
         check(event, tuple(a.format(folder=tmp_path) if isinstance(a, str) else a for a in arguments))
     check("open", (str(tmp_path / "cib.xml"), "w", os.O_WRONLY))

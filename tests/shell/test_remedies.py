@@ -11,7 +11,7 @@ import pytest
 from hashell.client.fencing import FencingEvent
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.session import Session
-from hashell.shell.topics import topic
+from hashell.shell.topics import find_topic
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
@@ -122,8 +122,8 @@ def check(command: str) -> None:
     """The words of a command up to its arguments are in the table, with as many arguments as it takes."""
     first, *rest = command.split()
     if first == "help":
-        assert topic(" ".join(rest)), command
+        assert find_topic(" ".join(rest)), command
         return
     level = root_level().level(first)
     found = level.command(rest.pop(0)) if level else root_level().command(first)
-    assert found and found.least() <= len(rest) <= (found.most() or 99), command
+    assert found and found.least() <= len(rest) <= (found.max_arguments() or 99), command

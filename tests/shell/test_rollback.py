@@ -11,7 +11,7 @@ import pytest
 from hashell.client.source import FileSource
 from hashell.model.xmltext import parse
 from hashell.tui.action import Action
-from hashell.tui.operator import ClusterOperator
+from hashell.tui.operator import ClusterChangeExecutor
 from tests.hashellcommand import Hashell
 from tests.terminal import Terminal
 
@@ -134,7 +134,7 @@ def test_what_was_wrong_before_holds_nobody_up(two: Hashell) -> None:
 
 
 async def test_the_monitor_and_the_shell_share_the_record(two: Hashell, cib_file: Path) -> None:
-    operator = ClusterOperator(FileSource(cib_file))
+    operator = ClusterChangeExecutor(FileSource(cib_file))
     last = operator.last(parse(cib_file.read_bytes()))
     assert last is not None and last.command == "configure primitive b"
     await operator.carry_out(Action("stop", "a"))
@@ -172,5 +172,5 @@ def test_each_commit_of_a_session_is_a_change_of_its_own(hashell: Hashell, cib_f
     assert [line.rpartition(": ")[2] for line in listed[:2]] == ["new b", "new a"]
     again = ["rollback force", f"primitive c {' '.join(DUMMY)}", "commit"]
     assert hashell("-F", "configure", stdin="\n".join(again)).code == 0
-    last = ClusterOperator(FileSource(cib_file)).last(parse(cib_file.read_bytes()))
+    last = ClusterChangeExecutor(FileSource(cib_file)).last(parse(cib_file.read_bytes()))
     assert last is not None and last.words() == "new c", "what comes after a rollback takes nothing back"

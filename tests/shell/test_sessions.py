@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.shell.commands.sessions import words_changed
+from hashell.shell.commands.sessions import diff_words
 
 
 @pytest.mark.parametrize(
@@ -12,4 +12,4 @@ from hashell.shell.commands.sessions import words_changed
     [("a b c", "a x c", "a [-b-]{+x+} c"), ("", "new", "{+new+}"), ("gone", "", "[-gone-]"), ("same", "same", "same")],
 )
 def test_differences_by_words(before: str, after: str, shown: str) -> None:
-    assert words_changed(before, after) == shown
+    assert diff_words(before, after) == shown

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.shell.localjobs import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.status.simulation.plans import decision_of
+from hashell.status.simulation.plans import schedule_cib
 from tests.hashellcommand import Hashell, Result
 
 DUMMY = "ocf:pacemaker:Dummy"
@@ -77,6 +77,6 @@ def test_a_local_agent_call_gets_the_effective_parameters(hashell: Hashell, cib_
 def test_commit_warns_of_ignored_references(hashell: Hashell, cib_file: Path, text: str, ignored: bool) -> None:
     result = commit(hashell, f"primitive first {DUMMY} params $id=shared fake=x", text)
     assert ("ignores the reference to shared" in result.err) is ignored
-    ws = decision_of(read(cib_file).root).working_set
+    ws = schedule_cib(read(cib_file).root).working_set
     scheduled = next(leaf for top in ws.resources for leaf in top.leaves() if leaf.xml_id() == "p")
     assert ("fake" not in parameters(ws, scheduled, None)) is ignored

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from hashell.model.document import CallOption, empty_cib
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.xmltext import parse
 from tests.simulation.agreement import disagreement, mark
 from tests.simulation.cluster import Cluster, Layout, Violation
@@ -102,7 +102,7 @@ class ClusterScenario:
             self._round()
         self._check_order()
 
-    def go_on(self, number: int) -> None:
+    def disconnect_if_source_changed(self, number: int) -> None:
         """One more round in a calm cluster; the number decides what happens."""
         self.random.seed(number)
         self.stories.tell(number)
@@ -120,7 +120,7 @@ class ClusterScenario:
         document = empty_cib()
         for section, text in self.configuration():
             request = CibRequest("cib_modify", section, CallOption.CAN_CREATE, parse(text))
-            document = perform(document, request, Surroundings()).document
+            document = perform(document, request, RequestContext()).document
         for node in self.cluster.nodes.values():
             node.machine.disk.document = document
         self.peace()

@@ -12,8 +12,8 @@ from typing import TypeVar
 from lxml import etree
 
 from hashell.model.document import CallOption, copy_tree
-from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings
-from hashell.model.request.status import carry_out
+from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext
+from hashell.model.request.status import execute_request
 
 _KEPT = 200  #: documents and changes; managers are never so far apart
 #: What the primary does as all others do. It differs with patches only, and nobody here has one in a transaction.
@@ -38,12 +38,12 @@ class Copies:
             _keep(self._documents, text, document)
         return self._documents[text]
 
-    def carry_out(self, cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
+    def carry_out(self, cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
         """The outcome for `cib`, which stays as it is."""
         primary = around.primary and request.op not in _ALIKE
         key = (id(cib), self.message, primary, around.with_digest, around.behind)
         if key not in self._changes:
-            outcome = carry_out(copy_tree(cib), request, around)
+            outcome = execute_request(copy_tree(cib), request, around)
             changed = outcome.patch is not None and not outcome.rc and not request.options & CallOption.DRYRUN
             document = self.common(outcome.document) if changed else cib
             _keep(self._changes, key, (cib, replace(outcome, document=document)))

@@ -181,7 +181,7 @@ class ControllerHost:
             self.world.remotes.do(self, effect)
         elif isinstance(effect, fx.WantLease):
             self.wants_lease = effect.wanted
-        elif isinstance(effect, fx.FallSilent):
+        elif isinstance(effect, fx.BlockVirtualIps):
             self.fell_silent = True
 
     def _arm(self, effect: SetTimer) -> None:

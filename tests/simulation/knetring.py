@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from hashell.stack.corosyncconf.timing import LEAST_PONG
+from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
@@ -29,7 +29,7 @@ class KnetNetwork(RingNetwork):
         super().__init__(seed, _MEMBERS, partial(_ring, token_ms))
         self.cut: set[int] = set()  #: the numbers of the links on which nothing arrives
         self.pings_only: set[int] = set()  #: and of those which look well, but swallow the data
-        self.cores = {n: self._core(n, links, max(token_ms / 2, LEAST_PONG) / 1000) for n in _MEMBERS}
+        self.cores = {n: self._core(n, links, max(token_ms / 2, MIN_PING_TIMEOUT_MS) / 1000) for n in _MEMBERS}
         for n, core in self.cores.items():
             self.at(self.random.random() * core.step, partial(self._tick, n))
 
@@ -60,12 +60,12 @@ class KnetNetwork(RingNetwork):
         core = self.cores[node]
         core.tick(self.now)
         self._later(node, core.step, partial(self._tick, node))
-        self._later(node, core.short_step, partial(self._insist, node, self.now + core.step))
+        self._later(node, core.short_step, partial(self._retry_pings, node, self.now + core.step))
 
-    def _insist(self, node: int, until: float) -> None:
+    def _retry_pings(self, node: int, until: float) -> None:
         core = self.cores[node]
         if self.now < until and core.insist(self.now):
-            self._later(node, core.short_step, partial(self._insist, node, until))
+            self._later(node, core.short_step, partial(self._retry_pings, node, until))
 
     def _send(self, source: int, effect: SendPacket) -> None:
         if effect.dest != source:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.supervisor import core
-from hashell.stack.supervisor.core import Kill, Panic, Spawn, Supervisor, TellState, Terminate
+from hashell.stack.supervisor.core import Kill, Panic, ReportState, Spawn, Supervisor, Terminate
 from tests.simulation.daemons.attributes import AttributeManager
 from tests.simulation.daemons.cib import CibManager
 from tests.simulation.daemons.controller import ControllerProcess
@@ -54,7 +54,7 @@ class Node:
             Spawn: lambda asked: self._spawn(asked.name),
             Terminate: lambda asked: self._signal(asked.name, lambda process: process.shutdown()),
             Kill: lambda asked: self.kill(asked.name),
-            TellState: nothing,
+            ReportState: nothing,
             Panic: lambda asked: self._panic(asked.reason),
             Exit: lambda asked: self._stopped(asked.code),
             SetTimer: self._timers.set,

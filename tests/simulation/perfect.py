@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.model.document import CallOption, empty_cib
 from hashell.model.request.apply import CibRequest as Request
-from hashell.model.request.apply import Surroundings, operation_kind, perform, perform_query
+from hashell.model.request.apply import RequestContext, operation_kind, perform, perform_query
 from hashell.model.version import CibVersion
 from hashell.stack.crmd.fsa import State
 from hashell.stack.effects import AskCib
@@ -180,11 +180,11 @@ class PerfectWorld:
         )
         rc, output = 0, None
         if asked.op == "cib_query":
-            outcome = perform_query(self.cib, request, Surroundings())
+            outcome = perform_query(self.cib, request, RequestContext())
             rc, output = outcome.rc, outcome.output
         elif asked.op not in _READS:
             assert operation_kind(asked.op) is not None, asked.op
-            outcome = perform(self.cib, request, Surroundings(now_text="Mon Nov 23 11:22:45 2026"))
+            outcome = perform(self.cib, request, RequestContext(now_text="Mon Nov 23 11:22:45 2026"))
             rc, dry = outcome.rc, asked.options & CallOption.DRYRUN
             self.cib = self.cib if dry else outcome.document
             if outcome.patch is not None and rc == 0 and not dry:

@@ -19,8 +19,8 @@ ORDERS = (
     fx.ConnectRemote,
     fx.DisconnectRemote,
     fx.PokeRemote,
-    fx.LookForRemote,
-    fx.TellWatchdogTimeout,
+    fx.CheckRemotePort,
+    fx.SendWatchdogTimeout,
     fx.OnRemote,
     fx.AnswerRemoteStop,
 )
@@ -72,10 +72,10 @@ class RemoteMachines:
             self._unlink(host.name, node)
         elif isinstance(effect, fx.PokeRemote):
             self.world.at(_SECONDS, lambda: self._poked(host, node))
-        elif isinstance(effect, fx.LookForRemote):
+        elif isinstance(effect, fx.CheckRemotePort):
             place = self.at.get(effect.address, node)
             self.world.at(_SECONDS, lambda: self._look(host, place, effect.number))
-        elif isinstance(effect, fx.TellWatchdogTimeout):
+        elif isinstance(effect, fx.SendWatchdogTimeout):
             node.watchdog_timeouts.append(effect.timeout)
         elif isinstance(effect, fx.AnswerRemoteStop):
             node.told_to_wait.append(effect.wait)

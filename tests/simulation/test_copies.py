@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.document import CallOption, empty_cib
-from hashell.model.request.apply import CibRequest, Surroundings
+from hashell.model.request.apply import CibRequest, RequestContext
 from hashell.model.xmltext import parse
 from tests.simulation.copies import Copies
 
@@ -14,7 +14,9 @@ def test_managers_have_one_document_again_after_one_of_them_alone_added_a_digest
     options = '<crm_config><cluster_property_set id="options"/></crm_config>'
     request = CibRequest("cib_modify", "crm_config", CallOption.CAN_CREATE, parse(options))
     before = copies.common(empty_cib())
-    plain, digested = (copies.carry_out(before, request, Surroundings(with_digest=wanted)) for wanted in (False, True))
+    plain, digested = (
+        copies.carry_out(before, request, RequestContext(with_digest=wanted)) for wanted in (False, True)
+    )
     assert plain.patch is not None and plain.patch.get("digest") is None
     assert digested.patch is not None and digested.patch.get("digest")
     assert digested.document is plain.document is not before

@@ -9,14 +9,14 @@ import os
 
 import pytest
 
-from hashell.stack.corosyncconf.timing import CALM, SAFE
+from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS
 from hashell.stack.membership.effects import DeliverCpg
 from tests.simulation.knetring import KnetNetwork
 from tests.simulation.network import converged
 
 SECONDS = max(30, int(os.environ.get("HASHELL_SEEDS", "0")))
 
-pytestmark = pytest.mark.parametrize("token_ms", [CALM, SAFE])
+pytestmark = pytest.mark.parametrize("token_ms", [FAST_TOKEN_MS, SAFE_TOKEN_MS])
 
 
 def calm(token_ms: int, links: int = 1, seed: int = 1) -> KnetNetwork:
@@ -27,7 +27,7 @@ def calm(token_ms: int, links: int = 1, seed: int = 1) -> KnetNetwork:
         network.start(n)
     assert network.run_until(lambda: converged(network), 20)
     for n in network.members:
-        network.node(n).hasten(True)
+        network.node(n).set_fast_timing(True)
     network.run(3)
     network.log.clear()
     return network

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.wire.peers.lives import Lives
+from hashell.stack.wire.peers.lives import RejoinTracker
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 from tests.simulation.watchdogs import WatchdogScenario
@@ -51,9 +51,9 @@ class Stage:
 
 def same_pids(monkeypatch: pytest.MonkeyPatch) -> None:
     """Machines that boot alike each time."""
-    left, goes_on = Lives.left, Lives.goes_on
-    monkeypatch.setattr(Lives, "left", lambda self, node, _pid, now: left(self, node, 7, now))
-    monkeypatch.setattr(Lives, "goes_on", lambda self, node, _pid, now: goes_on(self, node, 7, now))
+    left, goes_on = RejoinTracker.left, RejoinTracker.goes_on
+    monkeypatch.setattr(RejoinTracker, "left", lambda self, node, _pid, now: left(self, node, 7, now))
+    monkeypatch.setattr(RejoinTracker, "goes_on", lambda self, node, _pid, now: goes_on(self, node, 7, now))
 
 
 @pytest.mark.parametrize("hangs", [False, True])

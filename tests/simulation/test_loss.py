@@ -46,7 +46,7 @@ def with_leases(network: RingNetwork, nodes: tuple[int, ...] = ()) -> RingNetwor
     """The nodes believe that there are leases."""
     formed(network, nodes)
     for n in nodes or network.members:
-        network.node(n).hasten(True)
+        network.node(n).set_fast_timing(True)
     return network
 
 
@@ -288,7 +288,7 @@ def test_with_leases_a_loss_is_acted_upon_soon_after_the_token_timeout(token: fl
 def test_a_brisk_ring_gives_a_node_up_no_sooner_than_a_usual_one(token_ms: int, nodes: int) -> None:
     usual = TotemConfig.derive(1, tuple(range(1, nodes + 1)), token_ms, 0)
     """But for the few milliseconds for which an idle ring rests between two rounds."""
-    brisk, rest = usual.brisk(), 0.01 if 150 < token_ms < 600 else 0.0
+    brisk, rest = usual.with_lease_timing(), 0.01 if 150 < token_ms < 600 else 0.0
     assert brisk.token + brisk.patience - brisk.hold >= usual.token + usual.patience - usual.hold - rest - 1e-9
     assert brisk.token - brisk.hold >= usual.token - usual.hold - rest - 1e-9
     assert brisk.bridge <= usual.bridge

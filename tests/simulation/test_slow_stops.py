@@ -97,7 +97,7 @@ def test_the_next_loss_does_not_wait_for_the_stop(monkeypatch, is_dc: bool) -> N
     stage = Stage(monkeypatch, is_dc=is_dc)
     stage.pull_cable("server")
     stage.net.run(4.0)
-    stage.cluster.power.mend()
+    stage.cluster.power.reconcile()
     (second,) = stage.serving()
     second.power_off()
     assert stage.down(4.0) < 1.0
@@ -118,7 +118,7 @@ def test_a_stop_that_fails_in_the_end_has_its_node_fenced(monkeypatch, is_dc: bo
     stage.pull_cable("db")
     stage.home.machine.broken["db", "stop"] = 1
     stage.net.run(5.0)
-    stage.cluster.power.mend()
+    stage.cluster.power.reconcile()
     assert stage.home.up and stage.net.run_until(lambda: not stage.home.up, SLOW)
 
 
@@ -243,7 +243,7 @@ def test_without_a_second_answer_nothing_is_started_on_it_and_a_lost_node_is_fen
     )
     stage.pull_cable("db")
     stage.net.run(3.0)
-    stage.cluster.power.mend()
+    stage.cluster.power.reconcile()
     stage.cluster.nodes[3].power_off()
     assert stage.net.run_until(lambda: stage.cluster.judge.fencings["n3"] > 0, 3.0)
     assert stage.home.machine.changing.get("db") == "stop" and not stage.cluster.holders("app")

@@ -95,7 +95,7 @@ def join_as_pacemaker(monkeypatch: pytest.MonkeyPatch) -> None:
         request(join, message)
 
     monkeypatch.setattr(DcJoin, "request", plainly)
-    monkeypatch.setattr(history, "mark", lambda _history, _task: None)
+    monkeypatch.setattr(history, "mark_in_progress", lambda _history, _task: None)
 
 
 def test_so_it_does_on_a_node_that_tells_only_results(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:

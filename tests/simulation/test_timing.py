@@ -51,7 +51,7 @@ class Split:
             self.net.start(node)
         assert self.net.run_until(lambda: converged(self.net), 10 * self.timing.detection)
         for node in members:
-            self.net.node(node).hasten(bool(seed % 2))
+            self.net.node(node).set_fast_timing(bool(seed % 2))
         self.net.run(totem.token * (1 + chance.random()))
         self.learned = {}
         self.net.on_effect = self._record

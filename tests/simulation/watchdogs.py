@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from hashell.stack.supervisor.core import Phase
-from hashell.stack.watchdog.core import LOOKS, Keeper
+from hashell.stack.watchdog.core import CHECKS_PER_TIMEOUT, FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 
@@ -21,7 +21,7 @@ class Watchdog:
 
     def __init__(self, node: Node, lag: float) -> None:
         self._node, self._world, self._lag = node, node.world, lag
-        self._keeper, self._fed, self._booted = Keeper(SECONDS), 0.0, node.started
+        self._keeper, self._fed, self._booted = FeedPolicy(SECONDS), 0.0, node.started
         self._turn()
 
     def _turn(self) -> None:
@@ -29,10 +29,10 @@ class Watchdog:
         controller = node.processes.get("crmd")
         ended = node.supervisor.phase is Phase.STOPPING and controller is None
         if not node.up or ended or node.started != self._booted:  # what ran here before runs no more
-            self._keeper, self._booted = Keeper(SECONDS), node.started
+            self._keeper, self._booted = FeedPolicy(SECONDS), node.started
         elif now >= node.frozen_until:
             well = controller is not None and controller.ready and self._has_majority()
-            if self._keeper.looked(well=well, asked=node.monotonic, now=node.monotonic):
+            if self._keeper.record_check(well=well, asked=node.monotonic, now=node.monotonic):
                 self._fed = now
             self._tell()
         if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
@@ -40,7 +40,7 @@ class Watchdog:
             self._world.judge.touch(node.id)
             node.power_off()
             node.boot_later(_REBOOT)
-        self._world.at(SECONDS / LOOKS, self._turn)
+        self._world.at(SECONDS / CHECKS_PER_TIMEOUT, self._turn)
 
     def _has_majority(self) -> bool:
         ring = self._node.processes.get("membership")
@@ -54,10 +54,10 @@ class Watchdog:
         if fencer is not None and fencer.ready:
             resets_in = SECONDS * 1000 if guarded else 0
             core, now = fencer.core, fencer.now
-            fencer.hear("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
+            fencer.update_members("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
         if controller is not None and controller.ready:
             core_, now_ = controller.core, controller.now
-            controller.hear("watchdog", lambda: controller.perform(core_.watchdog(guarded, now_())))
+            controller.update_members("watchdog", lambda: controller.perform(core_.watchdog(guarded, now_())))
 
 
 class WatchdogScenario(ClusterScenario):

@@ -13,7 +13,15 @@ import pytest
 from lxml import etree
 
 from hashell.settings import NodeSettings
-from hashell.stack.faults import REFUSED_SECONDS, Suspects, blames, fingerprint, guarded, is_guest_refused, is_refused
+from hashell.stack.faults import (
+    REFUSED_SECONDS,
+    CrashingInputs,
+    blocklist_keys,
+    fingerprint,
+    guard_core,
+    is_refused,
+    is_user_refused,
+)
 
 
 def request(call: int, value: str = "x", **more: str) -> etree._Element:
@@ -30,7 +38,7 @@ def test_an_input_is_known_again_by_what_it_says() -> None:
 
 
 def test_refused_after_the_second_death_and_not_for_ever() -> None:
-    suspects, now = Suspects(), time.monotonic()
+    suspects, now = CrashingInputs(), time.monotonic()
     name = fingerprint(request(1))
     suspects.died(name, now - 10)
     assert suspects.refused(now) == {}
@@ -53,7 +61,7 @@ async def test_whoever_catches_it_an_exception_of_a_core_is_told() -> None:
 
     told: list[dict[str, object]] = []
     asyncio.get_running_loop().set_exception_handler(lambda _loop, context: told.append(context))
-    core, bad = guarded(Core()), etree.Element("empty")
+    core, bad = guard_core(Core()), etree.Element("empty")
     assert core.turn(request(1)) == 1 and core.number == 7 and not told
     with pytest.raises(ZeroDivisionError):
         core.turn(bad)
@@ -86,10 +94,15 @@ run_daemon(NodeSettings(log_dir=Path({str(tmp_path)!r}), user=""), "x", main)
 
 
 def test_a_guest_whose_inputs_end_a_daemon_is_refused_whatever_he_says_next() -> None:
-    suspects, now = Suspects(), time.monotonic()
+    suspects, now = CrashingInputs(), time.monotonic()
     for value in ("one", "another"):
-        for name in blames(request(1, value, acl_target="joe")):
+        for name in blocklist_keys(request(1, value, acl_target="joe")):
             suspects.died(name, now)
     settings = replace(NodeSettings(), refused=suspects.refused(now))
-    assert is_guest_refused(settings, "joe") and not is_guest_refused(settings, "eve")
-    assert len(blames(request(1, acl_target="root"))) == len(blames(request(1))) == len(blames(b"packet")) == 1
+    assert is_user_refused(settings, "joe") and not is_user_refused(settings, "eve")
+    assert (
+        len(blocklist_keys(request(1, acl_target="root")))
+        == len(blocklist_keys(request(1)))
+        == len(blocklist_keys(b"packet"))
+        == 1
+    )

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.interpreter import HOME, keep_to_path, python_command, with_our_code
+from hashell.stack.interpreter import HOME, python_command, sanitize_path, with_hashell_pythonpath
 
 SOURCES = Path(HOME) / "hashell"
 #: Modules that nothing has loaded before our code does, in the command line, a daemon or an agent.
@@ -63,7 +63,11 @@ def test_a_cluster_is_started_in_a_folder_full_of_traps(trapped: Path, tmp_path:
 def test_our_programs_look_nowhere_but_at_home(trapped: Path, tmp_path: Path, module: str) -> None:
     for command in (python_command(module), [sys.executable, "-m", module]):
         done = subprocess.run(
-            [*command, "--help"], cwd=trapped, env=with_our_code({"PYTHONPATH": ":."}), capture_output=True, text=True
+            [*command, "--help"],
+            cwd=trapped,
+            env=with_hashell_pythonpath({"PYTHONPATH": ":."}),
+            capture_output=True,
+            text=True,
         )
         assert done.returncode == 0 and "usage" in done.stdout.lower(), done.stderr
     assert not (tmp_path / "caught").exists()
@@ -84,5 +88,5 @@ def test_no_source_starts_a_module_in_another_way() -> None:
 
 def test_programs_are_not_looked_for_in_the_current_folder() -> None:
     environment = {"PATH": ":/usr/bin:.:bin:/bin:"}
-    keep_to_path(environment)
+    sanitize_path(environment)
     assert environment["PATH"] == "/usr/bin:/bin"

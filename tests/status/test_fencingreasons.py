@@ -12,7 +12,7 @@ from hashell.client.fencing import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.fencingreasons import FencingReasons, without_losses
+from hashell.status.fencingreasons import FencingReasons, fail_on_fencing
 from tests.status.clusters import cluster
 from tests.tui.test_sources import FailingFencer
 
@@ -33,7 +33,7 @@ def fencer(*events: FencingEvent, lost: int = 0) -> FailingFencer:
 async def test_a_node_that_was_fenced_meanwhile_is_told_with_what_failed_there() -> None:
     asked = fencer(fenced("node3", ago=5))
     with pytest.raises(HashellError) as told:
-        async with without_losses(asked, "stop www"):
+        async with fail_on_fencing(asked, "stop www"):
             asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP)
             asked.events.append(fenced("node2"))
     said = "stop www: stop of www failed on node2 (Error occurred): will not die, and node2 was fenced for that"
@@ -43,7 +43,7 @@ async def test_a_node_that_was_fenced_meanwhile_is_told_with_what_failed_there()
 
 async def test_what_was_wanted_or_is_long_over_is_no_loss() -> None:
     asked = fencer()
-    async with without_losses(asked, "fence node2", ["node2"]):
+    async with fail_on_fencing(asked, "fence node2", ["node2"]):
         asked.events += [fenced("node2"), fenced("node3", ago=1000), fenced("node1", "failed")]
         asked.events.append(replace(fenced("node1"), delegate="a human"))  # who says so has switched nothing off
 
@@ -61,7 +61,7 @@ async def test_a_reason_stays_when_the_fencing_ends_late_and_something_else_fail
 async def test_a_node_that_waited_to_be_fenced_is_not_lost_by_what_lets_the_cluster_do_it() -> None:
     asked = fencer(lost=3)
     asked.root.find("status/node_state[@id='3']").set("expected", "member")
-    async with without_losses(asked, "cluster start node2", ["node2"]):
+    async with fail_on_fencing(asked, "cluster start node2", ["node2"]):
         asked.events.append(fenced("node3"))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.status.jsontoxml import xml_of
+from hashell.status.jsontoxml import json_to_xml
 
 
 def test_values_lists_and_objects() -> None:
@@ -17,7 +17,7 @@ def test_values_lists_and_objects() -> None:
         "places": {"web": ["n1", "n2"], "db": []},
         "words": ["p", "q"],
     }
-    text = xml_of("top", data, {"answers": "answer", "causes": "cause", "places": "resource", "resource": "node"})
+    text = json_to_xml("top", data, {"answers": "answer", "causes": "cause", "places": "resource", "resource": "node"})
     root = etree.fromstring(text)
     assert dict(root.attrib) == {"name": "a<b", "count": "3", "on": "true"}
     assert root.xpath("answers/answer/@text") == ["x"]

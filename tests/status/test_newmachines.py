@@ -6,7 +6,7 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.status.newmachines import new_machines, warning
+from hashell.status.newmachines import find_readdressed_remotes, warning
 from tests.stack.crmd.remote.remotecluster import cluster
 
 
@@ -25,9 +25,9 @@ def test_a_node_with_services_that_is_connected(name: str, value: str, found: bo
     if name == "server":
         block.remove(pair)
     block.append(new)
-    places = list(new_machines(before, after))
+    places = list(find_readdressed_remotes(before, after))
     assert [(node.name, host) for node, host in places] == ([("r1", "n1")] if found else [])
     assert all("10.0.0.9" in warning(*place)[0] and "node standby r1" in warning(*place)[1] for place in places)
     history = before.find("status/node_state[@uname='r1']/lrm")
     history.getparent().remove(history)
-    assert list(new_machines(before, after)) == [], "nothing runs there"
+    assert list(find_readdressed_remotes(before, after)) == [], "nothing runs there"

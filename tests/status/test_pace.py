@@ -13,7 +13,7 @@ from hashell.client.source import LiveSource
 from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
-from hashell.status.pace import PERIOD, Pace
+from hashell.status.pace import PERIOD, FailureRateTracker
 from tests.stack.pengine.cibs import cib, entry, primitive, ran, state
 
 NOW = 1_700_000_000
@@ -41,13 +41,13 @@ def source(folder: Path) -> LiveSource:
     return LiveSource(NodeSettings(state_dir=folder))
 
 
-def told(pace: Pace, root: etree._Element, now: float) -> str:
+def told(pace: FailureRateTracker, root: etree._Element, now: float) -> str:
     (problem,) = (each for each in problems_of(pace.told(build_board(root, now=now), now)) if each.subject == "web")
     return problem.what
 
 
 def test_a_monitor_that_has_looked_on_tells_how_quickly(tmp_path: Path) -> None:
-    pace = Pace(source(tmp_path))
+    pace = FailureRateTracker(source(tmp_path))
     pace.told(build_board(crashed(0, 0), now=NOW), NOW)
     assert told(pace, crashed(1, NOW + 10), NOW + 11) == "web died on n1"
     assert told(pace, crashed(4, NOW + 40), NOW + 41) == "web died 4 times in 30 s on n1"
@@ -57,7 +57,7 @@ def test_a_monitor_that_has_looked_on_tells_how_quickly(tmp_path: Path) -> None:
 
 
 def test_a_new_dc_that_has_no_history_for_a_moment_does_not_begin_the_count_anew(tmp_path: Path) -> None:
-    pace = Pace(source(tmp_path))
+    pace = FailureRateTracker(source(tmp_path))
     assert told(pace, crashed(1, NOW + 10), NOW + 11) == "web died on n1"
     assert told(pace, crashed(17, NOW + 90), NOW + 91) == "web died 17 times in 80 s on n1"
     pace.told(build_board(crashed(0, 0), now=NOW + 92), NOW + 92)
@@ -72,7 +72,7 @@ def test_who_looks_for_the_first_time_learns_it_from_what_the_dc_has_saved(tmp_p
         saved = settings.pengine_dir / f"pe-input-{number}.bz2"
         saved.write_bytes(bz2.compress(etree.tostring(crashed(count, NOW - ago))))
         os.utime(saved, (NOW - ago, NOW - ago))
-    assert told(Pace(source(tmp_path)), crashed(7, NOW), NOW) == "web died 7 times in 4 min on n1"
+    assert told(FailureRateTracker(source(tmp_path)), crashed(7, NOW), NOW) == "web died 7 times in 4 min on n1"
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.servicelog import log_of
+from hashell.status.servicelog import find_service_log
 
 
 @pytest.mark.parametrize(
@@ -20,4 +20,4 @@ from hashell.status.servicelog import log_of
     ],
 )
 def test_as_far_as_agent_and_parameters_tell(agent: str, params: dict[str, str], log: str) -> None:
-    assert log_of(agent, params) == log
+    assert find_service_log(agent, params) == log

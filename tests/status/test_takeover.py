@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display
@@ -97,7 +97,7 @@ def test_why_tells_it_where_nodes_have_a_lease() -> None:
 
 def problems(root: etree._Element, lease: LeaseView | None) -> list[str]:
     facts = facts_of(root, Display(), 1_700_000_100)
-    facts.beside = Beside(lease=lease)
+    facts.beside = DaemonState(lease=lease)
     return [problem.text for problem in problems_of(facts.board()) if "this node" in problem.text]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.xmltext import pretty
 from tests.status.clusters import cluster
 
@@ -38,6 +38,6 @@ def past_folder(folder: Path, now: float) -> Path:
         (601.0, "membership[4] NOTICE: Failed to receive the leave message. failed: 3"),
         (590.0, "stonithd[5] NOTICE: reboot of node3 by node2 for crmd.7 succeeded"),
     )
-    text = "".join(f"{stamp(now - ago)} node1 {line}\n" for ago, line in said)
+    text = "".join(f"{format_local_time(now - ago)} node1 {line}\n" for ago, line in said)
     (node / "hashell.log").write_text(text)
     return folder / "report"

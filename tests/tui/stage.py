@@ -25,8 +25,8 @@ from hashell.status.history.replay import Replay
 from hashell.status.ring.view import LinkView, RingView, Votes
 from hashell.tui.action import Action
 from hashell.tui.app import Monitor
-from hashell.tui.settling import Tell
-from hashell.tui.sources import Watched
+from hashell.tui.settling import ProgressCallback
+from hashell.tui.sources import MonitorTarget
 from hashell.tui.typeahead import TypeAhead
 from tests.patience import DEADLINE
 from tests.status.clusters import cluster
@@ -84,7 +84,7 @@ class Recorder:
         self.commands: list[str] = []
         self.refuse = False
 
-    async def carry_out(self, action: Action, tell: Tell) -> bool:
+    async def carry_out(self, action: Action, tell: ProgressCallback) -> bool:
         if self.refuse:
             raise HashellError(Refused(what=action.verb, reason="the cluster says no"))
         self.actions.append(action)
@@ -99,13 +99,13 @@ class Recorder:
     def undone(self, cib: etree._Element) -> list[float]:
         return []
 
-    async def take_back(self, change: Change, tell: Tell) -> None:
+    async def take_back(self, change: Change, tell: ProgressCallback) -> None:
         if self.refuse:
             raise HashellError(Refused(what=change.command, reason="the cluster says no"))
         self.changes.remove(change)
         self.taken_back.append(change.command)
 
-    async def run(self, command: str, tell: Tell | None) -> str:
+    async def run(self, command: str, tell: ProgressCallback | None) -> str:
         self.commands.append(command)
         return ""
 
@@ -121,7 +121,7 @@ class Stage:
         self.answers.set()
         self.sources: list[Source] = []
         self.operator = Recorder()
-        self.watched = Watched(name, self.connect, self.operator, replay)
+        self.watched = MonitorTarget(name, self.connect, self.operator, replay)
 
     async def connect(self) -> Source:
         await self.answers.wait()

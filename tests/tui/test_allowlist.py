@@ -9,16 +9,16 @@ import pytest
 
 from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 from hashell.tui import allowlist
 from hashell.tui.app import Monitor
 from hashell.tui.dialogs import Confirm
-from hashell.tui.finding.shellwords import ShellWords
+from hashell.tui.finding.shellwords import CommandCompletions
 from hashell.tui.main import build_parser
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 from hashell.tui.start import build
 from hashell.tui.studio.screen import Studio
-from hashell.tui.web import command_of
+from hashell.tui.web import monitor_command
 from tests.status.clusters import cluster
 from tests.tui.stage import press, until
 
@@ -32,11 +32,11 @@ def source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FileSource:
 
 def is_allowed(line: str) -> bool:
     words = shlex.split(line)
-    return allowlist.allows(meaning_of(words).name, words)
+    return allowlist.allows(classify_command(words).name, words)
 
 
 def test_every_listed_command_exists() -> None:
-    assert [name for name in allowlist.COMMANDS if meaning_of(name.split()).name != name] == []
+    assert [name for name in allowlist.COMMANDS if classify_command(name.split()).name != name] == []
 
 
 @pytest.mark.parametrize("line", ["rsc stop db", "resource move db node1 --lifetime=PT5M", "node ?", "why db:0"])
@@ -85,13 +85,13 @@ def test_only_the_flag_lifts_the_restriction(
     source: FileSource, monkeypatch: pytest.MonkeyPatch, option: str, restricted: bool
 ) -> None:
     monkeypatch.setenv("TEXTUAL_DRIVER", "textual.drivers.web_driver:WebDriver")
-    words = shlex.split(command_of(["--web", option], True))
+    words = shlex.split(monitor_command(["--web", option], True))
     assert build(build_parser().parse_args(words[words.index("monitor") + 1 :]), source).restricted is restricted
 
 
 @pytest.mark.parametrize("restricted", [True, False])
 async def test_completion_lists_no_files(source: FileSource, restricted: bool) -> None:
-    words = ShellWords(source, restricted=restricted)
+    words = CommandCompletions(source, restricted=restricted)
     for head in ("history show", "resource stop"):
         await words.ask(head, lambda: None)
     assert ("cib.xml" in dict(words.after("history show"))) is not restricted
@@ -99,7 +99,7 @@ async def test_completion_lists_no_files(source: FileSource, restricted: bool) -
 
 
 async def test_the_monitor_operates_but_does_not_configure(source: FileSource, tmp_path: Path) -> None:
-    app = Monitor([watched_source(source)], restricted=True)
+    app = Monitor([target_for_source(source)], restricted=True)
     async with app.run_test(size=(120, 34)) as pilot:
         await until(pilot, lambda: not app.view.trouble)
         app.ask_and_run("configure save file")

@@ -16,12 +16,12 @@ from textual.worker import WorkerFailed
 
 from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
-from hashell.status.why.story import Story
+from hashell.status.why.story import DetailReport
 from hashell.tui import viewactions
 from hashell.tui.app import Monitor
 from hashell.tui.grid import Grid
 from hashell.tui.prose import Prose
-from hashell.tui.sources import watched_word
+from hashell.tui.sources import parse_target
 from hashell.tui.start import build
 from hashell.tui.storyview import StoryView
 from tests.patience import DEADLINE
@@ -132,13 +132,13 @@ async def test_the_first_row_offers_what_the_problems_above_it_need() -> None:
 
 
 async def test_a_story_that_comes_late_opens_over_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
-    go_on, read = threading.Event(), viewactions.told
+    go_on, read = threading.Event(), viewactions.explain_row
 
-    def slow(*about: Any) -> Story:
+    def slow(*about: Any) -> DetailReport:
         go_on.wait(30)
         return read(*about)
 
-    monkeypatch.setattr(viewactions, "told", slow)
+    monkeypatch.setattr(viewactions, "explain_row", slow)
     async with Stage().open() as (app, pilot):
         for away in ("escape", "2"):
             go_on.clear()
@@ -210,7 +210,7 @@ async def test_markup_in_names_is_shown_as_it_is() -> None:
 async def test_a_file_is_followed_and_changed(tmp_path: Path) -> None:
     path = tmp_path / "cib.xml"
     path.write_text(pretty(cluster()))
-    app = Monitor([watched_word(str(path))])
+    app = Monitor([parse_target(str(path))])
     async with app.run_test(size=(120, 34)) as pilot:
         await until(pilot, lambda: not app.views[0].trouble and "db" in rows(app))
         app.grid().go_to("db")
@@ -223,7 +223,7 @@ async def test_a_file_is_followed_and_changed(tmp_path: Path) -> None:
 
 async def test_a_folder_of_inputs_is_read_only(tmp_path: Path) -> None:
     (tmp_path / "pe-input-4").write_text(pretty(cluster()))
-    app = Monitor([watched_word(str(tmp_path))])
+    app = Monitor([parse_target(str(tmp_path))])
     async with app.run_test(size=(120, 34)) as pilot:
         await until(pilot, lambda: not app.views[0].trouble)
         app.grid().go_to("db")

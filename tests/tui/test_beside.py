@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.status.board.snapshot import snapshot_of
-from hashell.tui.beside import Question
+from hashell.tui.beside import DetailRequest
 from hashell.tui.grid import Row
 from hashell.tui.tabrows import fencing_rows
 from tests.status.clusters import cluster
@@ -31,20 +31,20 @@ def test_a_story_is_told_anew_when_the_cluster_may_decide_otherwise(
     changed = after.find(path) if path != "." else after
     assert isinstance(changed, etree._Element)
     changed.set(name, value)
-    one, other = (Question(snapshot_of(cib, when=1_700_001_000.0), ROW, names=("db",)) for cib in (before, after))
+    one, other = (DetailRequest(snapshot_of(cib, when=1_700_001_000.0), ROW, names=("db",)) for cib in (before, after))
     assert other.is_like(one) is same
 
 
 def test_the_story_of_a_node_is_told_anew_when_services_come_or_go() -> None:
     row = Row("nodes", (("(nodes)", ""),), "node")
-    one, other = (Question(snapshot_of(cluster(web_on=on), when=NOW), row, "node1", ("node1",)) for on in (1, 2))
+    one, other = (DetailRequest(snapshot_of(cluster(web_on=on), when=NOW), row, "node1", ("node1",)) for on in (1, 2))
     assert one.answer() != other.answer() and not other.is_like(one)
 
 
 def test_below_a_fencing_stands_why_it_was_done() -> None:
     shot = snapshot_of(cluster(), FENCING, when=NOW)
     (row,) = fencing_rows(shot.board)
-    told = Question(shot, row, tab="fencing").answer()
+    told = DetailRequest(shot, row, tab="fencing").answer()
     assert told[2] == "Why was node3 fenced?" and "  somebody on node1 asked for it, with stonith_admin" in told
 
 

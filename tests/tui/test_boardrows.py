@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hashell.status.board.views import Board, HeldView, NodeView, ResourceView
+from hashell.status.board.views import Board, MoveConstraintView, NodeView, ResourceView
 from hashell.tui.boardrows import Folds, board_rows
 
 SERVICE = ResourceView("web", "web", "primitive", 0, "systemd:nginx", "Started", ("web1",))
@@ -34,7 +34,7 @@ def test_many_quiet_connections_have_no_rows_of_their_own() -> None:
 
 
 def test_what_a_problem_is_about_is_among_the_problems_though_it_runs() -> None:
-    held = HeldView("cli-prefer-web", "web", "node1", banned=False)
+    held = MoveConstraintView("cli-prefer-web", "web", "node1", banned=False)
     other = replace(SERVICE, key="db", id="db")
     board = Board(dc="node1", have_quorum=True, resources=(other, SERVICE), held=(held,))
     assert [row.key for row in board_rows(board, Folds(), only_problems=True)] == ["(nodes)", "web"]

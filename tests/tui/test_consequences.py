@@ -10,9 +10,9 @@ from lxml import etree
 
 from hashell.client.undo.change import change_between
 from hashell.grammar.edit.nodes import set_transient
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 from hashell.status.board.snapshot import snapshot_of
-from hashell.status.why.story import node_story
+from hashell.status.why.story import build_node_details
 from hashell.tui.action import Action
 from hashell.tui.consequences import forecast, forecast_command, forecast_undo
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
@@ -27,13 +27,13 @@ def test_a_node_that_starts_may_get_services_back(command: str, rules: str, says
     old = ran("web", "stop")
     text = cib(primitive("web"), rules, states=state(1, ran("web")) + state(2, old, online=False))
     root = etree.fromstring(text.replace('expected="member"><lrm id="2"', 'expected="down"><lrm id="2"'))
-    assert forecast_command(command, meaning_of(shlex.split(command)), root) == [says]
+    assert forecast_command(command, classify_command(shlex.split(command)), root) == [says]
 
 
 @pytest.mark.parametrize("command", ["node fence n1", "cluster kill n1", "cluster stop n1"])
 def test_a_node_that_goes_takes_its_services_along(command: str) -> None:
     root = etree.fromstring(cib(primitive("web"), nodes=3, states=state(1, ran("web")) + state(2) + state(3)))
-    assert forecast_command(command, meaning_of(shlex.split(command)), root) == ["web moves to n2"]
+    assert forecast_command(command, classify_command(shlex.split(command)), root) == ["web moves to n2"]
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_a_node_that_goes_takes_its_services_along(command: str) -> None:
 def test_nothing_migrates_from_a_node_that_is_fenced(command: str, says: str) -> None:
     machine = primitive("vm", allow_migrate="true")
     root = etree.fromstring(cib(machine, nodes=3, states=state(1, ran("vm")) + state(2) + state(3)))
-    assert forecast_command(command, meaning_of(shlex.split(command)), root) == [says]
+    assert forecast_command(command, classify_command(shlex.split(command)), root) == [says]
 
 
 def test_a_standby_is_foreseen_though_an_attribute_until_the_restart_says_no() -> None:
@@ -54,7 +54,7 @@ def test_a_standby_is_foreseen_though_an_attribute_until_the_restart_says_no() -
 def test_what_all_nodes_lose_is_told() -> None:
     root = etree.fromstring(cib(primitive("web"), nodes=3, states=state(1, ran("web")) + state(2) + state(3)))
     for command, says in (("cluster stop --all", "every service"), ("cluster stop n1 n2", "quorum is lost")):
-        assert says in forecast_command(command, meaning_of(shlex.split(command)), root)[0]
+        assert says in forecast_command(command, classify_command(shlex.split(command)), root)[0]
 
 
 def test_no_restart_is_promised_with_what_had_failed_before() -> None:
@@ -69,7 +69,7 @@ def test_no_start_is_promised_when_a_failure_is_only_forgotten() -> None:
     failed = ran("web", "monitor", rc=5).replace("web_last_0", "web_last_failure_0")
     root = etree.fromstring(cib(primitive("web"), states=state(1, failed) + state(2, failed)))
     said = [forecast(Action("cleanup", "web"), root)]
-    said.append(forecast_command("resource cleanup web", meaning_of(["resource", "cleanup", "web"]), root))
+    said.append(forecast_command("resource cleanup web", classify_command(["resource", "cleanup", "web"]), root))
     assert said == [["if the cause is gone: web starts on n1"]] * 2
 
 
@@ -104,11 +104,11 @@ def test_nobody_promises_from_a_part_without_quorum_that_the_other_part_is_idle(
     root = etree.fromstring(cib(primitive("web"), nodes=3, quorum=False, states=cut_off, config=fenced))
     for said in (
         forecast(Action("fence", "n2"), root),
-        forecast_command("node fence n2", meaning_of(["node", "fence", "n2"]), root),
+        forecast_command("node fence n2", classify_command(["node", "fence", "n2"]), root),
     ):
         assert said[0] == "n2 may be serving, as there is no quorum here: look there first, or what runs there stops"
-    [said] = forecast_command("node clearstate n2", meaning_of(["node", "clearstate", "n2"]), root)
+    [said] = forecast_command("node clearstate n2", classify_command(["node", "clearstate", "n2"]), root)
     assert "n2 may be serving" in said and "may run twice" in said
     assert forecast(Action("maintenance", "", "on"), root) == ["no service stops or moves in this half of the cluster"]
-    story = node_story(snapshot_of(root), "n2")
+    story = build_node_details(snapshot_of(root), "n2")
     assert story.commands == ["corosync status", "cluster start n2"]

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import pytest
 
 from hashell.tui.header import footer_text
-from hashell.tui.keys import COMMANDS, Command, keys_of
+from hashell.tui.keys import COMMANDS, Command, commands_for_tab
 from hashell.tui.studio.keys import COMMANDS as OF_THE_STUDIO
 
 
@@ -18,7 +18,7 @@ def named(commands: Sequence[Command], size: tuple[int, int]) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    "commands", [COMMANDS, OF_THE_STUDIO, keys_of("tickets", True)], ids=["board", "studio", "tab"]
+    "commands", [COMMANDS, OF_THE_STUDIO, commands_for_tab("tickets", True)], ids=["board", "studio", "tab"]
 )
 def test_on_an_ordinary_terminal_every_key_that_matters_is_named(commands: Sequence[Command]) -> None:
     assert named(commands, (80, 24)) == [f"{one.label} {one.title}" for one in commands if one.footer]

@@ -19,10 +19,10 @@ from hashell.tui.app import Monitor
 from hashell.tui.clusterlist import ClusterList
 from hashell.tui.dialogs import Choose, Confirm, TypeName
 from hashell.tui.finding.findbox import FindBox
-from hashell.tui.keys import COMMANDS, TABS, help_lines, in_keys, with_key
+from hashell.tui.keys import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key
 from hashell.tui.pages import Help, Page
 from hashell.tui.past.pastview import PastView
-from hashell.tui.settling import Tell
+from hashell.tui.settling import ProgressCallback
 from hashell.tui.storyview import StoryView
 from hashell.tui.studio.pages import FencingScreen
 from hashell.tui.studio.screen import Studio
@@ -321,7 +321,7 @@ async def test_who_leaves_during_a_move_is_told_what_becomes_of_it(monkeypatch: 
     stage = Stage()
     began, ending, done = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
-    async def carry_out(action: Action, tell: Tell) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
         try:
             began.set()
             return await asyncio.Event().wait()
@@ -359,9 +359,9 @@ async def test_a_read_only_monitor_changes_nothing() -> None:
 def test_what_a_message_advises_is_said_in_keys() -> None:
     for command in ("resource cleanup web", "hashell resource cleanup web node1"):
         assert (
-            in_keys(f"it failed; `{command}` once the cause is gone")
+            replace_commands_with_keys(f"it failed; `{command}` once the cause is gone")
             == "it failed; key c on web once the cause is gone"
         )
-    assert in_keys("`corosync status` shows it") == "`corosync status` shows it"
+    assert replace_commands_with_keys("`corosync status` shows it") == "`corosync status` shows it"
     assert with_key("resource move vip node1") == "key m on vip  (resource move vip node1)"
     assert with_key("cluster start node1") == "cluster start node1"

@@ -20,8 +20,8 @@ from hashell.stack.supervisor.marked import marked_processes
 from hashell.status.board.build import read_board
 from hashell.tui.action import Action
 from hashell.tui.app import Monitor
-from hashell.tui.operator import ClusterOperator
-from hashell.tui.sources import watched_source
+from hashell.tui.operator import ClusterChangeExecutor
+from hashell.tui.sources import target_for_source
 from tests.tui.stage import header, press, rows, until
 
 pytestmark = pytest.mark.timeout(600)
@@ -49,7 +49,7 @@ def cib_manager(cluster: EmbeddedCluster) -> int:
 async def test_a_live_cluster(tmp_path: Path) -> None:
     async with running(tmp_path / "c") as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        app = Monitor([watched_source(source)])
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "(nodes)" in rows(app) and "online DC" in rows(app)["(nodes)"][1])
             await until(pilot, lambda: "1/1 votes" in header(app))
@@ -75,10 +75,10 @@ async def test_a_move_leaves_no_constraint(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     async with running(tmp_path / "c", 2) as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        operator = ClusterOperator(source)
+        operator = ClusterChangeExecutor(source)
         await operator.run("cluster wait_for_startup")
         await operator.run("-w configure primitive db ocf:pacemaker:Dummy")
-        app = Monitor([watched_source(source)])
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "db" in rows(app) and not app.view.trouble)
             app.grid().go_to("db")
@@ -95,11 +95,11 @@ async def test_a_move_goes_on_when_the_monitor_is_left(tmp_path: Path, monkeypat
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     async with running(tmp_path / "c", 2) as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        operator = ClusterOperator(source)
+        operator = ClusterChangeExecutor(source)
         await operator.run("cluster wait_for_startup")
         await operator.run("-w configure primitive db ocf:pacemaker:Dummy params op_sleep=3")
         before = await operator.run("resource locate db")
-        app = Monitor([watched_source(source)])
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "db" in rows(app) and not app.view.trouble)
             app.grid().go_to("db")
@@ -121,7 +121,7 @@ async def test_a_node_comes_back_that_was_to_rest_until_its_restart(
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     async with running(tmp_path / "c") as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        operator = ClusterOperator(source)
+        operator = ClusterChangeExecutor(source)
         await operator.run("cluster wait_for_startup")
         await operator.run(f"-w node status-attr node1 set {verb} true")
         connection = await open_cluster(source)
@@ -135,7 +135,7 @@ async def test_a_node_comes_back_that_was_to_rest_until_its_restart(
 
 async def test_a_monitor_outlives_its_node(tmp_path: Path) -> None:
     async with running(tmp_path / "c", 3) as cluster:
-        app = Monitor([watched_source(LiveSource(cluster.node_settings("node1")))])
+        app = Monitor([target_for_source(LiveSource(cluster.node_settings("node1")))])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "quorum yes" in header(app) and "nodes 3/3" in header(app))
             await until(pilot, lambda: any("fencing" in event.text for event in app.view.events()))
@@ -177,7 +177,7 @@ async def test_what_is_stopped_by_shooting_its_node_is_not_told_as_done(
     agent.write_text(STUCK)
     agent.chmod(0o755)
     async with running(base, 3) as cluster:
-        operator = ClusterOperator(LiveSource(cluster.node_settings("node1")))
+        operator = ClusterChangeExecutor(LiveSource(cluster.node_settings("node1")))
         await operator.run("cluster wait_for_startup")
         await operator.run("-w configure primitive one ocf:my:stuck")
         await operator.run("-w configure primitive two ocf:my:stuck")

@@ -18,9 +18,9 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse, pretty
 from hashell.tui.action import Action
-from hashell.tui.main import keeps_going, main
-from hashell.tui.operator import ClusterOperator
-from hashell.tui.web import command_of
+from hashell.tui.main import disable_flow_control, main
+from hashell.tui.operator import ClusterChangeExecutor
+from hashell.tui.web import monitor_command
 from tests.status.clusters import cluster
 
 
@@ -54,7 +54,7 @@ def configuration(text: str) -> bytes:
     ],
 )
 async def test_actions_change_the_configuration(source: FileSource, action: Action, expected: str) -> None:
-    await ClusterOperator(source).carry_out(action)
+    await ClusterChangeExecutor(source).carry_out(action)
     assert expected in source.path.read_text()
 
 
@@ -72,7 +72,7 @@ async def test_actions_change_the_configuration(source: FileSource, action: Acti
     ],
 )
 async def test_what_is_taken_back_is_as_it_was_and_the_rest_stays(source: FileSource, action: Action) -> None:
-    operator = ClusterOperator(source)
+    operator = ClusterChangeExecutor(source)
     await operator.carry_out(Action("maintenance", "ip", "on"))
     before = source.path.read_text()
     assert await operator.carry_out(action)
@@ -85,7 +85,7 @@ async def test_what_is_taken_back_is_as_it_was_and_the_rest_stays(source: FileSo
 
 
 async def test_what_was_changed_again_is_not_taken_back(source: FileSource) -> None:
-    operator = ClusterOperator(source)
+    operator = ClusterChangeExecutor(source)
     await operator.carry_out(Action("stop", "db"))
     change = operator.last(parse(source.path.read_bytes()))
     await operator.carry_out(Action("start", "db"))
@@ -97,7 +97,7 @@ async def test_what_was_changed_again_is_not_taken_back(source: FileSource) -> N
 
 
 async def test_clear_and_back_from_standby(source: FileSource) -> None:
-    operator = ClusterOperator(source)
+    operator = ClusterChangeExecutor(source)
     await operator.carry_out(Action("clear", "db"))
     assert "cli-prefer-db" not in source.path.read_text()
     await operator.carry_out(Action("standby", "node1", "on"))
@@ -108,11 +108,11 @@ async def test_clear_and_back_from_standby(source: FileSource) -> None:
 @pytest.mark.parametrize("verb", ["cleanup", "refresh", "fence", "confirm"])
 async def test_what_needs_a_live_cluster_says_so(source: FileSource, verb: str) -> None:
     with pytest.raises(HashellError, match="needs a live cluster"):
-        await ClusterOperator(source).carry_out(Action(verb, "node1"))
+        await ClusterChangeExecutor(source).carry_out(Action(verb, "node1"))
 
 
 async def test_a_command_of_a_story_is_run_on_the_same_source(source: FileSource) -> None:
-    operator = ClusterOperator(source)
+    operator = ClusterChangeExecutor(source)
     await operator.run("resource stop db")
     assert 'value="Stopped"' in source.path.read_text()
     with pytest.raises(HashellError, match="nothing-such"):
@@ -150,8 +150,8 @@ def test_without_a_terminal_it_says_what_to_do() -> None:
 
 def test_the_browser_gets_no_actions_unless_asked() -> None:
     words = ["--web", "--port", "1", "--host=h", "-x", "a b.xml"]
-    assert command_of(words, False).endswith("monitor -x 'a b.xml' --read-only")
-    assert command_of([*words, "--actions"], True).endswith("monitor -x 'a b.xml'")
+    assert monitor_command(words, False).endswith("monitor -x 'a b.xml' --read-only")
+    assert monitor_command([*words, "--actions"], True).endswith("monitor -x 'a b.xml'")
 
 
 def test_where_no_cluster_runs_one_can_be_drawn(
@@ -160,7 +160,7 @@ def test_where_no_cluster_runs_one_can_be_drawn(
     def nobody(*_: object) -> None:
         raise HashellError(Refused(what="looking", reason="nobody is there"), exit_code=ExitCode.DISCONNECT)
 
-    monkeypatch.setattr("hashell.tui.start.prepared", nobody)
+    monkeypatch.setattr("hashell.tui.start.prepare_monitor", nobody)
     assert main(["--plain"]) == ExitCode.DISCONNECT
     assert "hashell monitor --new" in capsys.readouterr().err
 
@@ -168,7 +168,7 @@ def test_where_no_cluster_runs_one_can_be_drawn(
 def test_a_key_that_stops_terminals_does_not_stop_the_monitor() -> None:
     ours, terminal = os.openpty()
     before = termios.tcgetattr(terminal)
-    with keeps_going(terminal):
+    with disable_flow_control(terminal):
         assert not termios.tcgetattr(terminal)[0] & termios.IXON
     assert before[0] & termios.IXON and termios.tcgetattr(terminal) == before
     os.close(ours)

@@ -11,10 +11,10 @@ from textual.widgets import OptionList
 
 import hashell.tui
 from hashell.client.diagnostics import failed
-from hashell.status.why.story import Story
+from hashell.status.why.story import DetailReport
 from hashell.tui.action import Action
 from hashell.tui.dialogs import Choose
-from hashell.tui.settling import Tell
+from hashell.tui.settling import ProgressCallback
 from hashell.tui.storyview import StoryView
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, press, until
@@ -28,7 +28,7 @@ WIDGETS = ("Static", "Label", "OptionList", "SelectionList", "Link")
 async def test_what_an_agent_says_is_shown_as_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage()
 
-    async def carry_out(action: Action, tell: Tell) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
         raise failed(SAID)
 
     monkeypatch.setattr(stage.operator, "carry_out", carry_out)
@@ -43,13 +43,13 @@ async def test_nothing_that_the_cluster_says_steers_the_terminal() -> None:
     cib.find(".//lrm_rsc_op[@exit-reason]").set("exit-reason", "gone\x9b2J \u202ebackwards")
     async with Stage(cib).open() as (app, pilot):
         await until(pilot, lambda: "gone2J backwards" in shown(app))
-        app.push_screen(StoryView(Story("db", [("Log", ["\x1b[31mred\x1b[0m \x1b]0;title\x07"])], []), True))
+        app.push_screen(StoryView(DetailReport("db", [("Log", ["\x1b[31mred\x1b[0m \x1b]0;title\x07"])], []), True))
         await until(pilot, lambda: "red ]0;title" in shown(app))
         assert not set(shown(app)) & set("\x1b\x07\x9b\u202e")
 
 
 @pytest.mark.parametrize(
-    "screen", [Choose("Which?", [("a", SAID)]), StoryView(Story("db", [], [f"help {SAID}"]), True)], ids=type
+    "screen", [Choose("Which?", [("a", SAID)]), StoryView(DetailReport("db", [], [f"help {SAID}"]), True)], ids=type
 )
 async def test_a_list_shows_names_as_they_are(screen: Choose | StoryView) -> None:
     async with Stage().open() as (app, pilot):

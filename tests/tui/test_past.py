@@ -11,7 +11,7 @@ import pytest
 
 from hashell.status.history.replay import replay_in
 from hashell.tui.pages import Page
-from hashell.tui.past.historian import Historian
+from hashell.tui.past.historian import HistoryLoader
 from hashell.tui.past.pastview import PastView
 from tests.tui.pastfolder import past_folder
 from tests.tui.screen import lines
@@ -23,13 +23,13 @@ def shown(app: object) -> str:
 
 
 async def test_the_history_is_read_while_it_is_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    seen, read = asyncio.Event(), Historian.run
+    seen, read = asyncio.Event(), HistoryLoader.run
 
-    async def slowly(historian: Historian, *asked: Any) -> None:
+    async def slowly(historian: HistoryLoader, *asked: Any) -> None:
         await seen.wait()
         await read(historian, *asked)
 
-    monkeypatch.setattr(Historian, "run", slowly)
+    monkeypatch.setattr(HistoryLoader, "run", slowly)
     stage = Stage(replay=replay_in(past_folder(tmp_path, time.time())))
     async with stage.open() as (app, pilot):
         await press(pilot, "H")

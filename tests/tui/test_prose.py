@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from hashell.tui.prose import prose
+from hashell.tui.prose import render_lines
 
 
 def test_long_lines_go_on_below_their_beginning_and_headings_stand_out() -> None:
     lines = ["Why", "  it failed on the node", "  Esc      go back to where one was", "a plain line"]
-    shown = prose(lines, 22)
+    shown = render_lines(lines, 22)
     assert [text.plain for text in shown] == [
         "Why",
         "  it failed on the",

@@ -11,21 +11,21 @@ import pytest
 from lxml import etree
 from textual.widgets import Label
 
-from hashell.authoring.draft.draft import OF_DRAFT
-from hashell.authoring.draft.log import script_of
-from hashell.client.confirming import Waiting
+from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
+from hashell.authoring.draft.log import format_script
+from hashell.client.confirming import UnconfirmedChange
 from hashell.client.diagnostics import failed
 from hashell.client.source import LiveSource
 from hashell.client.undo.change import change_between
 from hashell.grammar.cib import Cib
 from hashell.settings import NodeSettings
 from hashell.tui import clusteractions, consequences, wayback
-from hashell.tui.action import Action, edit_of
+from hashell.tui.action import Action, cib_edit_for
 from hashell.tui.app import Monitor
 from hashell.tui.dialogs import Choose, Confirm, TypeName
-from hashell.tui.plain.words import CALLED
-from hashell.tui.questions import KEYS, question_of
-from hashell.tui.settling import Tell
+from hashell.tui.plain.words import PROMPT_COMMANDS
+from hashell.tui.questions import KEYS, prompt_for
+from hashell.tui.settling import ProgressCallback
 from hashell.tui.storyview import StoryView
 from hashell.tui.wayback import TOO_LATE
 from tests.status.clusters import cluster
@@ -125,7 +125,7 @@ async def test_taking_back_a_draft_says_what_comes_back() -> None:
         "<nvpair id='p' name='port' value='{}'/></instance_attributes></primitive></resources></configuration></cib>"
     )
     old, new = (etree.fromstring(port.format(number)) for number in (8080, 8081))
-    stage.operator.changes.append(change_between(old, new, "1", NOW, OF_DRAFT))
+    stage.operator.changes.append(change_between(old, new, "1", NOW, DRAFT_COMMIT_COMMAND))
     async with stage.open() as (app, pilot):
         await press(pilot, "z")
         assert "Take back: web port=8081?" in said(app) and "Back to: web port=8080." in said(app)
@@ -135,7 +135,7 @@ async def test_taking_back_a_draft_says_what_comes_back() -> None:
 async def test_done_is_said_when_it_is_done_and_progress_until_then(monkeypatch: pytest.MonkeyPatch) -> None:
     stage, steps = Stage(), []
 
-    async def carry_out(action: Action, tell: Tell) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
         tell("stop of db on node2")
         steps.append(header(app))
         if len(steps) > 1:
@@ -207,7 +207,7 @@ async def test_who_may_only_look_runs_nothing_else(command: str) -> None:
 async def test_what_a_command_says_has_no_passwords(monkeypatch: pytest.MonkeyPatch, read_only: bool) -> None:
     stage = Stage()
 
-    async def run(command: str, tell: Tell | None) -> str:
+    async def run(command: str, tell: ProgressCallback | None) -> str:
         return '<nvpair name="password" value="sesame"/>'
 
     monkeypatch.setattr(stage.operator, "run", run)
@@ -233,32 +233,32 @@ async def test_a_typed_secret_is_shown_nowhere() -> None:
         await press(pilot, "y")
         await until(pilot, lambda: bool(app.view.done) and any("done:" in n.message for n in app._notifications))
         assert "sesame" in stage.operator.commands[0]
-        assert "sesame" not in "\n".join([*script_of(app.view.done), *(n.message for n in app._notifications)])
+        assert "sesame" not in "\n".join([*format_script(app.view.done), *(n.message for n in app._notifications)])
 
 
 @pytest.mark.parametrize(("in_time", "says"), [(True, "kept"), (False, TOO_LATE)])
 async def test_a_question_that_comes_by_itself_is_not_answered_by_what_is_being_typed(
     monkeypatch: pytest.MonkeyPatch, in_time: bool, says: str
 ) -> None:
-    kept: list[Waiting] = []
+    kept: list[UnconfirmedChange] = []
     come = asyncio.Event()
 
-    async def waiting(settings: NodeSettings) -> list[Waiting]:
+    async def waiting(settings: NodeSettings) -> list[UnconfirmedChange]:
         await come.wait()
-        return [Waiting("node2", "x", time.time() + 40)]
+        return [UnconfirmedChange("node2", "x", time.time() + 40)]
 
-    async def keep(settings: NodeSettings, change: Waiting) -> bool:
+    async def keep(settings: NodeSettings, change: UnconfirmedChange) -> bool:
         kept.append(change)
         return in_time
 
     async def decision(*_: object) -> None:
         """Nobody has decided."""
 
-    monkeypatch.setattr(clusteractions, "waiting", waiting)
-    monkeypatch.setattr(clusteractions, "keep", keep)
-    monkeypatch.setattr(wayback, "decision", decision)
+    monkeypatch.setattr(clusteractions, "list_unconfirmed", waiting)
+    monkeypatch.setattr(clusteractions, "confirm_change", keep)
+    monkeypatch.setattr(wayback, "read_decision", decision)
     async with Stage().open() as (app, pilot):
-        app.run_worker(app.ask_about_way_back(LiveSource(NodeSettings())))
+        app.run_worker(app.offer_pending_confirmations(LiveSource(NodeSettings())))
         await press(pilot, "slash", "m")
         come.set()
         await until(pilot, lambda: isinstance(app.screen, TypeName))
@@ -282,7 +282,7 @@ def left_alone(*actions: Action) -> Stage:
     """A cluster after these actions."""
     cib = Cib(cluster())
     for action in actions:
-        edit = edit_of(action)
+        edit = cib_edit_for(action)
         assert edit is not None
         edit(cib)
     return Stage(cib.root)
@@ -331,6 +331,6 @@ async def test_a_typed_command_warns_as_its_key_or_the_shell_does(
 
 def test_who_ends_maintenance_hears_what_becomes_of_what_was_stopped_by_hand() -> None:
     action = Action("maintenance", "node3", "off")
-    for called, word in ((KEYS, "unless you use r before"), (CALLED, "unless you use refresh before")):
-        question, effect = question_of(action, called)
+    for called, word in ((KEYS, "unless you use r before"), (PROMPT_COMMANDS, "unless you use refresh before")):
+        question, effect = prompt_for(action, called)
         assert question == "Manage node3 again?" and "counts as failed" in effect and word in effect

@@ -16,13 +16,13 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.silentdaemons import CONTROLLER
 from hashell.model.xmltext import pretty
-from hashell.status.board.silence import with_silent
+from hashell.status.board.silence import with_hung_controller
 from hashell.status.board.snapshot import snapshot_of
 from hashell.tui import remote, stream
 from hashell.tui.app import Monitor
 from hashell.tui.main import main
 from hashell.tui.remote import connect_by_ssh
-from hashell.tui.sources import watched_word
+from hashell.tui.sources import parse_target
 from tests.status.clusters import cluster
 from tests.tui.stage import header, press, rows, until
 from tests.tui.test_live import running
@@ -56,7 +56,7 @@ async def test_a_cluster_with_hashell_is_followed(tools: Path, tmp_path: Path, m
     installed(tools)
     async with running(tmp_path / "c") as there:
         monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "c"))
-        app = Monitor([watched_word("ssh:admin@db1")])
+        app = Monitor([parse_target("ssh:admin@db1")])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "online DC" in "".join(rows(app).get("(nodes)", [])))
             assert "read-only" in header(app) and "STALE" not in header(app)
@@ -75,7 +75,7 @@ async def test_a_cluster_with_pacemaker_s_tools_is_followed(tools: Path, tmp_pat
         '#!/bin/sh\necho \'<pacemaker-result><fence_history><fence_event status="success"'
         ' action="off" target="node2" client="c" origin="node1"/></fence_history></pacemaker-result>\'\n',
     )
-    app = Monitor([watched_word("ssh:db1"), watched_word("ssh:db1")])
+    app = Monitor([parse_target("ssh:db1"), parse_target("ssh:db1")])
     async with app.run_test(size=(160, 34)) as pilot:
         await until(pilot, lambda: "db" in rows(app))
         await press(pilot, "4")
@@ -119,7 +119,7 @@ async def test_without_ssh_that_is_said(tools: Path) -> None:
 @pytest.mark.parametrize("word", ["ssh:", "ssh:-oProxyCommand=x"])
 def test_what_is_no_host_is_refused(word: str) -> None:
     with pytest.raises(HashellError, match="a host is missing"):
-        watched_word(word)
+        parse_target(word)
 
 
 def test_a_stream_without_a_cluster_says_so(
@@ -137,8 +137,8 @@ async def test_a_controller_that_hangs_there_is_told_here(
     monkeypatch.setattr(stream, "_write", sent.extend)
     shot = snapshot_of(cluster())
     there = SimpleNamespace(on_change=lambda callback: None, snapshot=AsyncMock())
-    there.snapshot.return_value = replace(shot, board=with_silent(shot.board, "", 1_700_000_000))
-    looking = asyncio.ensure_future(stream._looks(there))
+    there.snapshot.return_value = replace(shot, board=with_hung_controller(shot.board, "", 1_700_000_000))
+    looking = asyncio.ensure_future(stream._write_snapshots(there))
     while sent.count(0) != 2:
         await asyncio.sleep(0)
     looking.cancel()

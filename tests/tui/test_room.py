@@ -8,8 +8,8 @@ import pytest
 
 from hashell.model.events import EventId
 from hashell.tui.app import Monitor
-from hashell.tui.beside import Beside, Question, fitting
-from hashell.tui.prose import prose
+from hashell.tui.beside import Beside, DetailRequest, truncate_lines
+from hashell.tui.prose import render_lines
 from hashell.tui.tabs import COLUMNS
 from tests.status.clusters import cluster
 from tests.tui.screen import lines
@@ -90,15 +90,15 @@ async def test_the_pane_follows_the_cluster_where_its_row_stays_the_same() -> No
 
 
 async def test_a_story_that_is_older_than_the_table_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
-    stage, known, answer = Stage(), threading.Event(), Question.answer
-    monkeypatch.setattr("hashell.tui.beside._PATIENCE", 0.01)
+    stage, known, answer = Stage(), threading.Event(), DetailRequest.answer
+    monkeypatch.setattr("hashell.tui.beside._OUTDATED_SECONDS", 0.01)
 
-    def late(question: Question) -> list[str]:
+    def late(question: DetailRequest) -> list[str]:
         if question.row.subject == "db":
             known.wait(30)
         return answer(question)
 
-    monkeypatch.setattr(Question, "answer", late)
+    monkeypatch.setattr(DetailRequest, "answer", late)
     async with stage.open((120, 40)) as (app, pilot):
         told = app.query_one("#beside-story")
         app.grid().go_to("web")
@@ -122,9 +122,9 @@ async def test_of_a_cluster_that_was_not_read_yet_no_problem_is_told() -> None:
 
 
 def test_what_is_cut_off_ends_with_no_heading() -> None:
-    shown = prose(["db", "  runs", "", "Last operations", "  start", "  monitor"], 40)
-    assert [line.plain for line in fitting(shown, 5)] == ["db", "  runs", "… 4 more lines: Enter tells all"]
-    assert fitting(shown, 6) == shown
+    shown = render_lines(["db", "  runs", "", "Last operations", "  start", "  monitor"], 40)
+    assert [line.plain for line in truncate_lines(shown, 5)] == ["db", "  runs", "… 4 more lines: Enter tells all"]
+    assert truncate_lines(shown, 6) == shown
 
 
 async def test_the_help_is_read_to_its_end() -> None:

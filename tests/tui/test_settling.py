@@ -15,7 +15,7 @@ from hashell.status.board.notices import notices_of
 from hashell.tui import settling
 from hashell.tui.action import Action
 from hashell.tui.consequences import after_action
-from hashell.tui.settling import is_done, settle, shortfall
+from hashell.tui.settling import explain_action_failure, is_done, wait_for_action
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.why.situations import failcount, failed
 from tests.tui.test_sources import FrozenFencer
@@ -58,7 +58,7 @@ def test_an_action_is_done_when_the_board_shows_it() -> None:
     ],
 )
 def test_what_failed_is_said_with_its_cause(verb: str, xml: str, says: str) -> None:
-    found = shortfall(Action(verb, "web"), etree.fromstring(xml))
+    found = explain_action_failure(Action(verb, "web"), etree.fromstring(xml))
     assert says in found and bool(found) == bool(says)
 
 
@@ -66,12 +66,12 @@ def test_a_node_that_still_rests_is_not_told_as_back() -> None:
     resting = cib(primitive("web"), states=state(1, attrs={"standby": "on", "maintenance": "true"}) + state(2))
     for verb in ("standby", "maintenance"):
         back = Action(verb, "n1", "off")
-        assert shortfall(back, etree.fromstring(resting)) == f"n1 is still in {verb}"
-        assert not shortfall(back, after_action(back, etree.fromstring(resting)))
+        assert explain_action_failure(back, etree.fromstring(resting)) == f"n1 is still in {verb}"
+        assert not explain_action_failure(back, after_action(back, etree.fromstring(resting)))
     monitor = '<op id="m" name="monitor" interval="10s" on-fail="standby"/>'
     failure = failed("web", "monitor").replace('interval="0"', 'interval="10000"').replace("monitor_0", "monitor_10000")
     fallen = cib(primitive("web", monitor), states=state(1, ran("web", more=failure)) + state(2))
-    assert "until the failure of web is cleaned up" in shortfall(
+    assert "until the failure of web is cleaned up" in explain_action_failure(
         Action("standby", "n1", "off"), etree.fromstring(fallen)
     )
     assert any(notice.remedy == "resource cleanup web" for notice in notices_of(build_board(etree.fromstring(fallen))))
@@ -96,17 +96,17 @@ class Slow(FrozenFencer):
 
 
 async def test_an_action_is_followed_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settling, "LOOK_SECONDS", 0.0)
+    monkeypatch.setattr(settling, "POLL_SECONDS", 0.0)
     pending = RUNS.replace("</lrm_resource>", _PENDING + "</lrm_resource>", 1)
     told: list[str] = []
-    await settle(Slow(RUNS, pending, STOPPED), Action("stop", "web"), told.append)
+    await wait_for_action(Slow(RUNS, pending, STOPPED), Action("stop", "web"), told.append)
     assert "stop of web on n1" in told
     with pytest.raises(HashellError, match="will not die"):
-        await settle(Slow(RUNS, STUCK), Action("stop", "web"), told.append)
+        await wait_for_action(Slow(RUNS, STUCK), Action("stop", "web"), told.append)
 
 
 async def test_it_is_not_done_before_what_it_stops_and_moves_is_there(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settling, "LOOK_SECONDS", 0.0)
+    monkeypatch.setattr(settling, "POLL_SECONDS", 0.0)
     off = primitive("web", target_role="Stopped") + primitive("db")
     apart = '<rsc_colocation id="apart" rsc="db" with-rsc="web" score="INFINITY"/>'
     begun, web_down, all_down = (
@@ -114,18 +114,18 @@ async def test_it_is_not_done_before_what_it_stops_and_moves_is_there(monkeypatc
         for web, db in (("start", "start"), ("stop", "start"), ("stop", "stop"))
     )
     slow = Slow(begun, begun, *[web_down] * 5, all_down)
-    await settle(slow, Action("stop", "web"), lambda doing: None)
+    await wait_for_action(slow, Action("stop", "web"), lambda doing: None)
     assert not build_board(await slow.cib()).places("db")
 
 
 async def test_it_is_not_done_while_what_it_moves_is_being_started(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settling, "LOOK_SECONDS", 0.0)
+    monkeypatch.setattr(settling, "POLL_SECONDS", 0.0)
     begun, starting, there = (
         cib(primitive("web"), states=state(1, ran("web", old), attrs={"standby": "on"}) + state(2, new))
         for old, new in (("start", ""), ("stop", under_way("web", "start")), ("stop", ran("web")))
     )
     slow = Slow(begun, begun, *[starting] * 5, there)
-    await settle(slow, Action("standby", "n1", "on"), lambda doing: None)
+    await wait_for_action(slow, Action("standby", "n1", "on"), lambda doing: None)
     assert [view.role for view in build_board(await slow.cib()).resources] == ["Started"]
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.tui.shellcommand import _said
+from hashell.tui.shellcommand import _run_and_capture
 
 #: Blocks the signal before it says that it is ready: a shell's trap may miss one that comes just before it waits.
 _COMMAND = """
@@ -24,7 +24,9 @@ pathlib.Path("done").write_text("back")
 async def test_a_command_that_is_broken_off_puts_things_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     os.mkfifo("ready")
-    running = asyncio.create_task(_said([sys.executable, "-c", _COMMAND], dict(os.environ), "resource restart"))
+    running = asyncio.create_task(
+        _run_and_capture([sys.executable, "-c", _COMMAND], dict(os.environ), "resource restart")
+    )
     await asyncio.to_thread(Path("ready").read_text)
     running.cancel()
     with pytest.raises(asyncio.CancelledError):

@@ -13,12 +13,12 @@ from hashell.client.fencing import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.ring.view import RingView
 from hashell.tui import sources
-from hashell.tui.sources import ClusterShots
+from hashell.tui.sources import LiveSnapshotSource
 from hashell.tui.tabrows import fencing_rows
 from tests.status.clusters import cluster
 from tests.tui.stage import RING
@@ -83,7 +83,7 @@ async def test_a_fencing_that_fails_is_told_although_the_cib_does_not_change(
     monkeypatch.setattr(sources, "SIDE_SECONDS", 0.0)
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     failing, changed = FailingFencer(source, root, *before), asyncio.Event()
-    shots = ClusterShots(failing, source)
+    shots = LiveSnapshotSource(failing, source)
     shots.on_change(changed.set)
     async with asyncio.timeout(60):
         assert [*(await shots.snapshot()).board.fencing] == before
@@ -102,7 +102,7 @@ async def test_a_voter_that_is_lost_is_told_although_the_cib_does_not_change(mon
     for name, value in (("SIDE_SECONDS", 0.0), ("RING_SECONDS", 0.01), ("read_ring", read_ring)):
         monkeypatch.setattr(sources, name, value)
     source, changed = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-")), asyncio.Event()
-    shots = ClusterShots(FailingFencer(source, cluster()), source)
+    shots = LiveSnapshotSource(FailingFencer(source, cluster()), source)
     await shots.snapshot()
     shots.on_change(changed.set)
     rings.append(replace(RING, members=RING.members[:-1], voters={"small": False}))
@@ -115,7 +115,7 @@ async def test_a_voter_that_is_lost_is_told_although_the_cib_does_not_change(mon
 async def test_a_node_that_was_lost_again_is_told_with_its_last_fencing_at_once() -> None:
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     lost = FailingFencer(source, cluster(), fencing("success", 1700000000))
-    shots = ClusterShots(lost, source)
+    shots = LiveSnapshotSource(lost, source)
     await shots.snapshot()
     lost.root, lost.events = cluster(lost=3), [fencing("success", 1700000500)]
     lost.root.find("status/node_state[@id='3']").remove(lost.root.find("status/node_state[@id='3']/lrm"))
@@ -125,20 +125,20 @@ async def test_a_node_that_was_lost_again_is_told_with_its_last_fencing_at_once(
 
 def test_the_fencing_tab_has_what_is_pending_and_then_the_newest_first() -> None:
     events = [fencing("failed", 55), fencing("pending", 0), fencing("failed", 50), fencing("success", 53)]
-    assert [row.when for row in fencing_rows(build_board(cluster(), Beside(events)))] == [0, 55, 53, 50]
+    assert [row.when for row in fencing_rows(build_board(cluster(), DaemonState(events)))] == [0, 55, 53, 50]
 
 
 def test_the_last_fencing_of_a_node_counts_in_whatever_order_the_fencer_tells() -> None:
-    board = build_board(unclean(), Beside([fencing("success", 50), fencing("failed", 55)]))
+    board = build_board(unclean(), DaemonState([fencing("success", 50), fencing("failed", 55)]))
     assert any("its fencing failed" in problem.what for problem in problems_of(board))
 
 
 async def test_a_frozen_fencer_holds_up_no_look(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sources, "FENCER_PATIENCE", 0.05)
+    monkeypatch.setattr(sources, "FENCER_TIMEOUT", 0.05)
     monkeypatch.setattr(sources, "SIDE_SECONDS", 0.0)
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     frozen = FrozenFencer(source)
-    shots = ClusterShots(frozen, source)
+    shots = LiveSnapshotSource(frozen, source)
     async with asyncio.timeout(20):
         shot = await shots.snapshot()
         assert [node.name for node in shot.board.nodes] == ["node1", "node2", "node3"] and not shot.board.fencing

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.client.undo.change import change_between
 from hashell.status.board.build import build_board
-from hashell.tui.telling import is_to_blame
+from hashell.tui.telling import failed_since_change
 from tests.status.board.test_wanted import with_meta
 from tests.status.clusters import cluster
 
@@ -21,4 +21,4 @@ FAILED = 1_700_000_020  #: when the database did
 def test_a_change_is_to_blame_if_what_it_changed_has_failed_since(changed: str, when: int, wanted: bool) -> None:
     old = cluster(db_failed=True)
     change = change_between(old, with_meta(deepcopy(old), changed, "priority", "5"), "1", when, "resource meta")
-    assert is_to_blame(change, "db", build_board(old, now=FAILED + 60)) is wanted
+    assert failed_since_change(change, "db", build_board(old, now=FAILED + 60)) is wanted

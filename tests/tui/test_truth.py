@@ -9,12 +9,12 @@ from lxml import etree
 
 from hashell.client.source import FileSource
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.starting import GRACE, coming
+from hashell.status.board.starting import GRACE, group_pending_starts
 from hashell.status.live.reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.beside import Beside
 from hashell.tui.header import problems_text
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive
 from tests.status.board.test_starting import NOW as JUST_NOW
@@ -169,7 +169,7 @@ async def test_a_start_that_does_not_come_becomes_a_problem_by_itself(monkeypatc
 
     async def look(_source: object) -> Snapshot:
         shot = reader.read(cib, when=moments.pop(0) if len(moments) > 1 else moments[0])
-        seen.append(coming(shot.board))
+        seen.append(group_pending_starts(shot.board))
         return shot
 
     monkeypatch.setattr("tests.tui.stage.Source.snapshot", look)
@@ -200,7 +200,7 @@ async def test_a_drawing_greets_without_alarms(tmp_path: Path, text: str) -> Non
     """Neither an empty one nor one with nodes and services, which no cluster runs."""
     drawn = tmp_path / "cluster.crm"
     drawn.write_text(text)
-    app = Monitor([watched_source(FileSource(drawn))])
+    app = Monitor([target_for_source(FileSource(drawn))])
     async with app.run_test(size=(120, 40)) as pilot:
         await until(pilot, lambda: "no problems" in text_of(app, "#problems-line"))
         assert "a configuration that no cluster runs" in header(app)

@@ -60,7 +60,7 @@ async def test_no_key_for_a_form_reaches_the_object_behind_it(tmp_path: Path) ->
 async def test_what_was_typed_for_a_place_that_does_not_come_is_dropped(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(typeahead, "PATIENCE_SECONDS", 0.3)
+    monkeypatch.setattr(typeahead, "KEY_TIMEOUT_SECONDS", 0.3)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         screen.outline.go_to("db")

@@ -8,7 +8,7 @@ import time
 import pytest
 from textual.widgets import Label
 
-from hashell.client.confirming import Waiting
+from hashell.client.confirming import UnconfirmedChange
 from hashell.client.source import LiveSource
 from hashell.settings import NodeSettings
 from hashell.tui import clusteractions, wayback
@@ -113,16 +113,16 @@ async def test_the_question_from_another_node_ends_with_the_decision(
 ) -> None:
     decided: list[bool] = []
 
-    async def waiting(_settings: NodeSettings) -> list[Waiting]:
-        return [Waiting("node2", "x", time.time() + 3600)]
+    async def waiting(_settings: NodeSettings) -> list[UnconfirmedChange]:
+        return [UnconfirmedChange("node2", "x", time.time() + 3600)]
 
     async def decision(*_: object) -> bool | None:
         return next(iter(decided), None)
 
-    monkeypatch.setattr(clusteractions, "waiting", waiting)
-    monkeypatch.setattr(wayback, "decision", decision)
+    monkeypatch.setattr(clusteractions, "list_unconfirmed", waiting)
+    monkeypatch.setattr(wayback, "read_decision", decision)
     async with Stage().open() as (app, pilot):
-        app.run_worker(app.ask_about_way_back(LiveSource(NodeSettings())))
+        app.run_worker(app.offer_pending_confirmations(LiveSource(NodeSettings())))
         await until(pilot, lambda: isinstance(app.screen, FromElsewhere))
         decided.append(stays)
         await until(pilot, lambda: not isinstance(app.screen, FromElsewhere))

@@ -11,14 +11,14 @@ from hashell.settings import NodeSettings
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.action import Action
 from hashell.tui.consequences import after_action
-from hashell.tui.wayin import Cut, cut_by, fenced_here, what_is_cut
+from hashell.tui.wayin import Lockout, describe_lockout, fenced_local_node, predict_lockout
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 
 
 def test_who_would_have_his_own_node_fenced_is_told_its_name() -> None:
     source = LiveSource(NodeSettings(name="node1"))
-    assert fenced_here(Forecast(fenced=("node2", "node1")), source) == "node1"
-    assert not fenced_here(Forecast(fenced=("node2",)), source)
+    assert fenced_local_node(Forecast(fenced=("node2", "node1")), source) == "node1"
+    assert not fenced_local_node(Forecast(fenced=("node2",)), source)
 
 
 @pytest.mark.parametrize(
@@ -41,9 +41,9 @@ def test_an_address_is_the_same_however_it_is_written(where: str, parameter: str
     inside = objects.get(where, f'<primitive id="vip">{pairs}</primitive>')
     cib = etree.fromstring(f"<cib><configuration><resources>{inside}</resources></configuration></cib>")
     forecast, source = Forecast(disturbed=("vip",)), LiveSource(NodeSettings())
-    assert "vip keeps" in what_is_cut(forecast, cib, source, connected)
-    assert not what_is_cut(forecast, cib, source, "192.0.2.8")
-    assert not what_is_cut(forecast, cib, source, "")
+    assert "vip keeps" in describe_lockout(forecast, cib, source, connected)
+    assert not describe_lockout(forecast, cib, source, "192.0.2.8")
+    assert not describe_lockout(forecast, cib, source, "")
 
 
 async def test_an_address_that_was_changed_while_nobody_managed_it_is_kept_until_then(
@@ -55,10 +55,12 @@ async def test_an_address_that_was_changed_while_nobody_managed_it_is_kept_until
     started = ran("vip").replace(parameters_digest({}), parameters_digest({"ip": "192.0.2.9"}))
     before = etree.fromstring(cib(vip, config=options(maintenance_mode="true"), states=state(1, started) + state(2)))
 
-    async def cut(address: str) -> Cut | None:
+    async def cut(address: str) -> Lockout | None:
         monkeypatch.setenv("SSH_CONNECTION", f"192.0.2.1 5000 {address} 22")
         managed = Action("maintenance", "", "off")
-        return await cut_by(lambda cib: after_action(managed, cib), before, LiveSource(NodeSettings(name="n1")))
+        return await predict_lockout(
+            lambda cib: after_action(managed, cib), before, LiveSource(NodeSettings(name="n1"))
+        )
 
     found = await cut("192.0.2.9")
     assert found is not None and found.words.endswith("192.0.2.9, which vip exchanges for 192.0.2.8")

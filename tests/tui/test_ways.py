@@ -12,9 +12,9 @@ from hashell.client.diagnostics import NotConnected, NotPermitted
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.tui import feed, ways
 from hashell.tui.app import Monitor
-from hashell.tui.feed import ShotSource
-from hashell.tui.sources import Watched
-from hashell.tui.ways import reach
+from hashell.tui.feed import SnapshotSource
+from hashell.tui.sources import MonitorTarget
+from hashell.tui.ways import check_reachable
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, header, press, rows, text_of, until
 
@@ -123,20 +123,20 @@ async def test_a_monitor_begins_with_another_node_where_the_one_that_is_meant_is
 async def test_it_refuses_where_no_node_answers_or_the_user_is_not_let_in(fault: Diagnostic, goes_on: bool) -> None:
     second = Stage(name="node2")
 
-    async def refuse() -> ShotSource:
+    async def refuse() -> SnapshotSource:
         raise HashellError(fault)
 
-    watched = Watched("node1", refuse, None, others=lambda members: [second.watched])
+    watched = MonitorTarget("node1", refuse, None, others=lambda members: [second.watched])
     if goes_on:
-        await reach(watched)
+        await check_reachable(watched)
         second.unreachable = True
     with pytest.raises(HashellError) as error:
-        await reach(watched)
+        await check_reachable(watched)
     assert error.value.diagnostics[0] is fault and len(second.sources) == goes_on
 
 
 async def test_a_silent_node_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(feed, "PATIENCE_SECONDS", 0.01)
+    monkeypatch.setattr(feed, "REPLY_TIMEOUT_SECONDS", 0.01)
     monkeypatch.setattr(feed, "PULSE_SECONDS", 0.01)
     monkeypatch.setattr(feed, "SILENCE_SECONDS", 0.05)
     first, second, app = pair()

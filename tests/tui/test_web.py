@@ -17,7 +17,7 @@ from textual_serve.server import Server
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
-from hashell.stack.interpreter import with_our_code
+from hashell.stack.interpreter import with_hashell_pythonpath
 from hashell.tui.main import main
 from hashell.tui.web import PAGE, guarded_server
 from tests.status.clusters import cluster
@@ -47,7 +47,7 @@ async def serving(folder: Path, *options: str) -> AsyncIterator[str]:
         path.name,
         *options,
         cwd=folder,
-        env=with_our_code({**os.environ, "HASHELL_WEB_TOKEN": TOKEN}),
+        env=with_hashell_pythonpath({**os.environ, "HASHELL_WEB_TOKEN": TOKEN}),
         stdout=asyncio.subprocess.PIPE,
     )
     (folder / "server.pid").write_text(str(process.pid))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.stack.wire.access.table import TABLE
-from hashell.stack.wire.access.verdicts import Line, Who
+from hashell.stack.wire.access.verdicts import AccessEntry, AllowedUsers
 from tools.pages.markdown import GENERATED
 
 _INTRODUCTION = f"""# Permissions
@@ -37,15 +37,15 @@ _SERVICES = {
 }  # fmt: skip
 #: root, hacluster, haclient, read only
 _COLUMNS = {
-    Who.MEMBERS: ("yes", "yes", "yes", "yes"),
-    Who.RULES: ("yes", "yes", "yes", "by ACL"),
-    Who.ADMITTED: ("yes", "yes", "no", "no"),
-    Who.CLUSTER: ("yes", "yes", "no", "no"),
-    Who.DAEMONS: ("daemons", "daemons", "no", "no"),
+    AllowedUsers.MEMBERS: ("yes", "yes", "yes", "yes"),
+    AllowedUsers.RULES: ("yes", "yes", "yes", "by ACL"),
+    AllowedUsers.ADMITTED: ("yes", "yes", "no", "no"),
+    AllowedUsers.CLUSTER: ("yes", "yes", "no", "no"),
+    AllowedUsers.DAEMONS: ("daemons", "daemons", "no", "no"),
 }
 
 
-def _row(line: Line) -> str:
+def _row(line: AccessEntry) -> str:
     theirs = f"{_COLUMNS[line.original][3]}; {line.why}" if line.original and line.why else ""
     return f"| `{line.name}` | {line.does} | {' | '.join(_COLUMNS[line.who])} | no | {theirs} |\n"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Level, shown_levels
+from hashell.shell.commandtypes import Level, iter_unique_levels
 from tools.pages.markdown import GENERATED
 
 #: Valid prefixes of `Command.crmsh`, and their labels on the page.
@@ -38,7 +38,7 @@ def verdict(words: str) -> tuple[str, str]:
 def page(root: Level) -> str:
     """Return the page with one table per level. Raise ValueError if a command has no valid crmsh note."""
     out, counts = [], dict.fromkeys((*VERDICTS, "refused"), 0)
-    for path, level in sorted(shown_levels(root)):
+    for path, level in sorted(iter_unique_levels(root)):
         rows = [(name, "refused", reason) for name, reason in level.refused]
         for command in level.commands:
             if not command.hidden:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.shell.commandline import USAGE
-from hashell.shell.commandtypes import Command, Level, shown_levels
+from hashell.shell.commandtypes import Command, Level, iter_unique_levels
 from tools.pages.markdown import GENERATED
 
 #: Descriptions of the values of `Command.needs`.
@@ -35,7 +35,7 @@ def sentence(text: str) -> str:
 def page(root: Level) -> str:
     """Return the page with every level and visible command."""
     out = [_HEAD, "## hashell\n\n```\n", USAGE, "```\n\n"]
-    for path, level in sorted(shown_levels(root)):
+    for path, level in sorted(iter_unique_levels(root)):
         out.append(f"## {' '.join(path) or 'The root level'}\n\n{sentence(level.summary)}\n\n")
         if level.help:
             out.append(level.help + "\n\n")

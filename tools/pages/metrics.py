@@ -9,7 +9,7 @@ from prometheus_client.core import GaugeMetricFamily
 
 from hashell.client.source import FileSource
 from hashell.exporter import drbd, health, sbd
-from hashell.exporter.collector import PATIENCE, ClusterCollector
+from hashell.exporter.collector import COLLECTOR_TIMEOUT, ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import PORT
 from hashell.status.ring.view import LinkView, RingView, Votes
@@ -23,7 +23,7 @@ _HEAD = f"""# Metrics
 ha_cluster_exporter 1.4. `--once` prints them instead. No systemd
 unit is included; `systemd-run --unit hashell-exporter hashell exporter` runs it until the next reboot.
 
-If a collector fails or takes more than {PATIENCE:.0f} seconds, its metrics are omitted and its
+If a collector fails or takes more than {COLLECTOR_TIMEOUT:.0f} seconds, its metrics are omitted and its
 `ha_cluster_scrape_success` is 0.
 
 The `ha_cluster_health` metrics come from the [health checks](../operate/health.md#monitoring), which run every

@@ -16,7 +16,7 @@ from hashell.grammar.edit import placement, roles, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.commandcodes import ExitCode
 from hashell.model.ids import base_name
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 _WAIT_SECONDS = 3600.0
 _CLONES = ("clone", "master")
@@ -62,7 +62,7 @@ def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
     if not cluster.live or find_source() != cluster.source:
         raise ToolError("--restart works only on this host's cluster; use `hashell resource restart`")
     command = [*python_command("hashell.cli"), "resource", "restart", resource]
-    os.execve(command[0], command, with_our_code(os.environ))
+    os.execve(command[0], command, with_hashell_pythonpath(os.environ))
 
 
 def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
@@ -116,7 +116,7 @@ def _edit_placement(cib: Cib, given: argparse.Namespace) -> list[str]:
     current = [node for node, promoted in places.items() if promoted] or list(places)
     if given.command == "ban" or not given.node:
         return [_ban(cib, given.node or _only_node(current, given), given)]
-    given.promoted &= cib.query.is_promotable(roles.whole_clone(cib.resource(name)))
+    given.promoted &= cib.query.is_promotable(roles.enclosing_clone(cib.resource(name)))
     if given.promoted and not any(places.values()):
         current = []
     if current == [given.node] and not given.force:

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.grammar.cib import Cib
-from hashell.model.agentcodes import ExecStatus, attempt_words
+from hashell.model.agentcodes import ExecStatus, describe_exec_status
 from hashell.model.commandcodes import ExitCode
 from hashell.model.ids import base_name
 from hashell.model.values import integer_of
@@ -132,7 +132,7 @@ def _describe_operation(operation: etree._Element, node: str) -> str:
     if changed := integer_of(operation, "last-rc-change"):
         details += f", last-rc-change='{time.ctime(changed)}', exec={operation.get('exec-time')}ms"
     key = operation.get("operation_key") or operation.get("id")
-    return f"{key} ({details}): {attempt_words(integer_of(operation, 'op-status'))}"
+    return f"{key} ({details}): {describe_exec_status(integer_of(operation, 'op-status'))}"
 
 
 QUERIES = {

@@ -16,13 +16,20 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.draft.differences import GONE, differences
-from hashell.authoring.draft.kept import Kept, Resumed
-from hashell.authoring.draft.log import COMMIT, DISCARD, Done, by_commit, command_of, in_one
-from hashell.authoring.draft.overlap import Overlap, overlap_of
+from hashell.authoring.draft.kept import DraftStore, ResumedDraft
+from hashell.authoring.draft.log import (
+    COMMIT,
+    DISCARD,
+    LoggedCommand,
+    command_for_statements,
+    group_by_commit,
+    join_commands,
+)
+from hashell.authoring.draft.overlap import DraftConflict, describe_conflict
 from hashell.authoring.draft.replacing import put_statements
-from hashell.authoring.fencing import idle_devices, lost_fencing
-from hashell.authoring.interruption import refuse_members, taken_away
-from hashell.authoring.workspace import Choices, Workspace, is_fatal
+from hashell.authoring.fencing import check_fencing_loss, check_unused_devices
+from hashell.authoring.interruption import deleted_resources, refuse_deleting_active_nodes
+from hashell.authoring.workspace import Workspace, WorkspaceOptions, is_fatal
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
 from hashell.grammar.apply import Mode
 from hashell.grammar.check import check
@@ -33,7 +40,7 @@ from hashell.grammar.edit import objects
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
-from hashell.model.threeway import Clash, merge
+from hashell.model.threeway import MergeConflict, merge
 from hashell.stack.localfiles import read_text
 
 if TYPE_CHECKING:
@@ -43,7 +50,7 @@ if TYPE_CHECKING:
 
 Element = etree._Element
 # The command recorded in the change history for a committed draft.
-OF_DRAFT = "monitor: configuration"
+DRAFT_COMMIT_COMMAND = "monitor: configuration"
 
 
 @dataclass(frozen=True)
@@ -91,9 +98,9 @@ class Draft:
     ) -> None:
         self.notes = Notes()
         self._connection, self._active = connection, active
-        self._space = Workspace(connection, self.notes, Choices(hidden=SECRET_PARAMETERS))
-        self._done: list[Done] = []
-        self._undone: list[Done] = []
+        self._space = Workspace(connection, self.notes, WorkspaceOptions(hidden=SECRET_PARAMETERS))
+        self._done: list[LoggedCommand] = []
+        self._undone: list[LoggedCommand] = []
         self._marks: tuple[Element, Element, dict[str, str]] | None = None
 
     @property
@@ -114,16 +121,16 @@ class Draft:
 
     def put(
         self, text: str, instead: str = "", written: Element | None = None, *, settled: bool = False
-    ) -> Overlap | None:
+    ) -> DraftConflict | None:
         """Apply crm statements, replacing the object `instead` if given.
 
         `written` is the CIB on which the text was based; later changes to the object are merged. On a conflict, change
         nothing and return both versions, unless `settled` lets the statements win.
         """
         statements = self._statements(text)
-        trial, renamed, clashes = self._as_put(statements, instead, written)
+        trial, renamed, clashes = self._try_statements(statements, instead, written)
         if clashes and not settled:
-            return overlap_of(instead, [str(clash) for clash in clashes], self.config, trial)
+            return describe_conflict(instead, [str(clash) for clash in clashes], self.config, trial)
         if renamed and instead in self._active(self.config.root):
             raise failed(
                 f"cannot rename {instead} while it is running",
@@ -134,12 +141,12 @@ class Draft:
             self.config.root = trial.root
             self.config.notes += trial.notes
             self._space.keep_order(before)
-        self._note(command_of(statements, bool(instead)))
+        self._note(command_for_statements(statements, bool(instead)))
         return None
 
-    def _as_put(
+    def _try_statements(
         self, statements: Sequence[Statement], instead: str, written: Element | None
-    ) -> tuple[Configuration, bool, tuple[Clash, ...]]:
+    ) -> tuple[Configuration, bool, tuple[MergeConflict, ...]]:
         """Apply statements to a copy. Return it, whether `instead` was renamed, and any conflicts.
 
         The statements win all conflicts.
@@ -158,10 +165,10 @@ class Draft:
 
     def delete(self, *ids: str, force: bool = False) -> None:
         """Delete objects and those that depend on them. Running resources are deleted only with `force`."""
-        refuse_members(self._space.present(), ids)
+        refuse_deleting_active_nodes(self._space.present(), ids)
         with self._space.change() as before:
             objects.delete(self.config, list(ids))
-            if not force and (running := self._stopping(before)):
+            if not force and (running := self._deleted_running_resources(before)):
                 raise failed(
                     f"{', '.join(running)} would be stopped",
                     "stop it first, or force the deletion",
@@ -181,8 +188,8 @@ class Draft:
             self.config.root = self.original.root
         self._note(DISCARD)
 
-    def _stopping(self, before: Element) -> list[str]:
-        gone = taken_away(before, self.config.root)
+    def _deleted_running_resources(self, before: Element) -> list[str]:
+        gone = deleted_resources(before, self.config.root)
         active = self._active(before) if gone else ()
         return [name for name in gone if name in active]
 
@@ -203,7 +210,7 @@ class Draft:
         return True
 
     def _note(self, command: str) -> None:
-        self._done.append(Done(time.time(), command))
+        self._done.append(LoggedCommand(time.time(), command))
         self._undone.clear()
 
     def _statements(self, text: str) -> list[Statement]:
@@ -239,16 +246,16 @@ class Draft:
         return tuple(one.command for one in self._done)
 
     @property
-    def done(self) -> tuple[Done, ...]:
+    def done(self) -> tuple[LoggedCommand, ...]:
         """The timestamped command log, with one entry per commit."""
-        return tuple(by_commit(self._done))
+        return tuple(group_by_commit(self._done))
 
     def findings(self) -> list[Finding]:
         """Return the validation findings for the changed objects, errors first."""
         refused, found = self._space.faults()
         return [
             replace(one, is_fatal=one.diagnostic in refused or is_fatal(one.diagnostic))
-            for one in _listed([*refused, *found, *idle_devices(self.original, self.config)])
+            for one in _sort_findings([*refused, *found, *check_unused_devices(self.original, self.config)])
         ]
 
     def difference(self) -> list[str]:
@@ -257,10 +264,10 @@ class Draft:
 
     def look_ahead(self, text: str, instead: str = "", written: Element | None = None) -> tuple[Element, list[Finding]]:
         """Return the CIB that `put` would produce and the findings for the objects it changes, without applying it."""
-        trial, _, _ = self._as_put(self._statements(text), instead, written)
+        trial, _, _ = self._try_statements(self._statements(text), instead, written)
         touched = [trial.find(name) for name, mark in differences(self.config, trial).items() if mark != GONE]
         found = check(trial, [element for element in touched if element is not None])
-        return trial.root, _listed([*found, *lost_fencing(self.config, trial)])
+        return trial.root, _sort_findings([*found, *check_fencing_loss(self.config, trial)])
 
     # -- the cluster ---------------------------------------------------------------------------------------
 
@@ -271,7 +278,7 @@ class Draft:
         """
         self._space.follow(current, settled)
 
-    def overlaps(self, current: Element) -> tuple[Overlap, ...]:
+    def overlaps(self, current: Element) -> tuple[DraftConflict, ...]:
         """Return the objects on which the draft conflicts with the `current` CIB, with both versions."""
         found = self._clashes(current)
         if not found:
@@ -279,7 +286,7 @@ class Draft:
         sides = [Configuration(cib, self.agents, self.config.parser) for cib in (current, self._space.ours(current))]
         for side in sides:
             side.obscure = self.config.obscure
-        return tuple(overlap_of(name, clashes, *sides) for name, clashes in found.items())
+        return tuple(describe_conflict(name, clashes, *sides) for name, clashes in found.items())
 
     def _clashes(self, current: Element) -> dict[str, list[str]]:
         found: dict[str, list[str]] = {}
@@ -291,7 +298,7 @@ class Draft:
         """Return the cluster's current CIB, which must not be modified."""
         return self._space.present()
 
-    def go_on(self) -> None:
+    def disconnect_if_source_changed(self) -> None:
         """Drop the connection if the monitor has switched to another node, because the old one may be lost."""
         opened = self._connection.opened
         if opened is not None and opened.source != self._connection.place():
@@ -307,7 +314,7 @@ class Draft:
         `force` overrides non-fatal errors. `shown` is the CIB that the user approved; any other result is refused.
         """
         self._connection.end()  # everything done over one connection is rolled back as a single change
-        self._connection.purpose = OF_DRAFT
+        self._connection.purpose = DRAFT_COMMIT_COMMAND
         self.notes.taken()
         began = time.time()
         try:
@@ -316,7 +323,7 @@ class Draft:
             self._connection.end()  # the connection may be broken, so retry with a new one
             raise
         self._undone.clear()
-        self._done.append(Done(began, COMMIT, ended=time.time()))
+        self._done.append(LoggedCommand(began, COMMIT, ended=time.time()))
         return self.notes.taken()
 
     def save(self, path: Path) -> None:
@@ -339,28 +346,28 @@ class Draft:
 
     def keep(self) -> None:
         """Save the draft for the next session. Raises HashellError."""
-        kept = Kept(self._connection.place())
+        kept = DraftStore(self._connection.place())
         if self.pending:
-            kept.add(self.original.root, self.config.root, self._drawn())
+            kept.add(self.original.root, self.config.root, self._uncommitted_commands())
         else:
             kept.release()
 
-    def write_down(self) -> None:
+    def autosave(self) -> None:
         """Autosave the draft, so that the next session can recover it after a crash. Raises HashellError."""
-        kept = Kept(self._connection.place())
+        kept = DraftStore(self._connection.place())
         if self.pending:
-            kept.hold(self.original.root, self.config.root, self._drawn())
+            kept.hold(self.original.root, self.config.root, self._uncommitted_commands())
         else:
             kept.release()
 
-    def _drawn(self) -> str:
+    def _uncommitted_commands(self) -> str:
         """Return the commands since the last commit, as one shell script."""
         since = max((number for number, one in enumerate(self._done, 1) if one.command == COMMIT), default=0)
-        return in_one(self._done[since:])
+        return join_commands(self._done[since:])
 
-    def resume(self) -> Resumed | None:
+    def resume(self) -> ResumedDraft | None:
         """Restore the draft saved by an earlier session. Return None if there is none."""
-        found = Kept(self._connection.place()).take(self.original.root)
+        found = DraftStore(self._connection.place()).take(self.original.root)
         if found is None:
             return None
         with self._space.change():
@@ -372,7 +379,7 @@ class Draft:
         self._connection.close()
 
 
-def _listed(found: Iterable[Diagnostic]) -> list[Finding]:
+def _sort_findings(found: Iterable[Diagnostic]) -> list[Finding]:
     """Convert diagnostics into findings without duplicates, errors first."""
     listed = [Finding(getattr(one, "owner", ""), one) for one in dict.fromkeys(found)]
     return sorted(listed, key=lambda finding: not finding.is_error)

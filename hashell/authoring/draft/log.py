@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.grammar.tree import Statement
 from hashell.lightclass import dataclass
-from hashell.model.dates import stamp
-from hashell.model.secrets import HIDDEN, cover_secret_argument, is_secret, without_secrets
+from hashell.model.dates import format_local_time
+from hashell.model.secrets import HIDDEN, is_secret, redact_configuration, redact_secret_argument
 
 COMMIT = "configure commit"
 DISCARD = "configure refresh force"
@@ -17,7 +17,7 @@ _NEXT = "\nhashell "
 
 
 @dataclass(frozen=True)
-class Done:
+class LoggedCommand:
     """A logged command, which ran from `when` to `ended` (epoch seconds), with an optional remark."""
 
     when: float
@@ -26,66 +26,67 @@ class Done:
     ended: float = 0.0
 
 
-def script_of(done: Iterable[Done], undone: Iterable[float] = ()) -> Iterator[str]:
+def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -> Iterator[str]:
     """Yield the log as a shell script in time order. `undone` holds the times of changes that were rolled back.
 
     Those commands are commented out, and so are the rollbacks: on replay, they could undo another user's change.
     """
     ordered = sorted(done, key=lambda each: each.when)
-    gone = {_latest(ordered, moment) for moment in undone}
+    gone = {_command_running_at(ordered, moment) for moment in undone}
     for number, one in enumerate(ordered):
         remarks = [one.remark] * bool(one.remark) + ["rolled back"] * (number in gone)
         first, *rest = one.command.splitlines()
-        lines = [f"hashell {first}   # {', '.join([stamp(one.when), *remarks])}", *rest]
+        lines = [f"hashell {first}   # {', '.join([format_local_time(one.when), *remarks])}", *rest]
         is_told_only = number in gone or one.command.startswith(ROLLBACK)
         yield from (f"# {line}" for line in lines) if is_told_only else lines
 
 
-def _latest(ordered: Sequence[Done], moment: float) -> int:
+def _command_running_at(ordered: Sequence[LoggedCommand], moment: float) -> int:
     """Return the index of the last command that was running at `moment`, or -1."""
     return max((number for number, one in enumerate(ordered) if one.when <= moment <= one.ended), default=-1)
 
 
-def in_one(done: Iterable[Done]) -> str:
+def join_commands(done: Iterable[LoggedCommand]) -> str:
     """Join logged commands into one shell script."""
     return _NEXT.join(one.command for one in done)
 
 
-def by_commit(done: Iterable[Done]) -> Iterator[Done]:
+def group_by_commit(done: Iterable[LoggedCommand]) -> Iterator[LoggedCommand]:
     """Yield one log entry per commit of a draft, and one for its uncommitted edits."""
-    drawn: list[Done] = []
+    drawn: list[LoggedCommand] = []
     for one in done:
         if one.command == COMMIT:
-            yield Done(one.when, _at_once(drawn, is_committed=True), ended=one.ended)
+            yield LoggedCommand(one.when, _atomic_script(drawn, is_committed=True), ended=one.ended)
             drawn = []
         else:
             drawn.append(one)
     if any(one.command != DISCARD for one in drawn):
-        yield Done(drawn[-1].when, _at_once(drawn, is_committed=False))
+        yield LoggedCommand(drawn[-1].when, _atomic_script(drawn, is_committed=False))
 
 
-def _at_once(drawn: Sequence[Done], *, is_committed: bool) -> str:
+def _atomic_script(drawn: Sequence[LoggedCommand], *, is_committed: bool) -> str:
     """Return a script that applies edits atomically. Several use a shadow CIB, or each would be its own commit."""
-    commands = in_one(drawn).split(_NEXT)  # a resumed draft's entry holds several commands
+    commands = join_commands(drawn).split(_NEXT)  # a resumed draft's entry holds several commands
     last = max((number for number, command in enumerate(commands, 1) if command == DISCARD), default=0)
     commands = commands[last:]
     if len(commands) == 1 and is_committed:
         return commands[0]
     steps = ["cib new draft force", *(f"-c draft {command}" for command in commands)]
     steps += ["cib commit draft"] * is_committed
-    return _NEXT.join([*(_then(step) for step in steps[:-1]), steps[-1]])
+    return _NEXT.join([*(_chain_on_success(step) for step in steps[:-1]), steps[-1]])
 
 
-def _then(step: str) -> str:
+def _chain_on_success(step: str) -> str:
     """Append `&&` to a command's first line, before any here-document."""
     first, *read = step.splitlines()
     return "\n".join([f"{first} &&", *read])
 
 
-def command_of(statements: Sequence[Statement], replaces: bool) -> str:
+def command_for_statements(statements: Sequence[Statement], replaces: bool) -> str:
     """Return the redacted command that applies statements: `configure …` for one new object, else `load update`."""
     texts = [
-        " ".join(shlex.quote(_told(word.text)) for word in statement.words) or without_secrets(statement.source)
+        " ".join(shlex.quote(_redact_word(word.text)) for word in statement.words)
+        or redact_configuration(statement.source)
         for statement in statements
     ]
     if len(texts) == 1 and not replaces:
@@ -93,14 +94,14 @@ def command_of(statements: Sequence[Statement], replaces: bool) -> str:
     return "configure load update - <<'.'\n" + "\n".join(texts) + "\n."
 
 
-def told(command: str) -> str:
+def redact_command(command: str) -> str:
     """Return a command with its secrets redacted, including values in the form `set NAME VALUE`."""
-    command = cover_secret_argument(command)
+    command = redact_secret_argument(command)
     try:
         words = shlex.split(command)
     except ValueError:
-        return " ".join(map(_told, command.split()))
-    shown = [_told(word) for word in words]
+        return " ".join(map(_redact_word, command.split()))
+    shown = [_redact_word(word) for word in words]
     for index in range(2, len(words) - 1):
         name = words[index].rpartition(".")[2]
         if words[index - 1] == "set" and is_secret(name) and words[0] != "corosync":
@@ -108,6 +109,6 @@ def told(command: str) -> str:
     return command if shown == words else shlex.join(shown).replace(f"'{HIDDEN}'", HIDDEN)
 
 
-def _told(word: str) -> str:
+def _redact_word(word: str) -> str:
     name, equals, _ = word.partition("=")
-    return f"{name}={HIDDEN}" if equals and is_secret(name) else without_secrets(word)
+    return f"{name}={HIDDEN}" if equals and is_secret(name) else redact_configuration(word)

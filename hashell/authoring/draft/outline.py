@@ -52,7 +52,7 @@ def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
     return [entry for section in SECTIONS for entry in found if entry.section == section]
 
 
-def parts_of(entry: Entry, entries: Sequence[Entry]) -> list[str]:
+def descendant_ids(entry: Entry, entries: Sequence[Entry]) -> list[str]:
     """Return the ids of a container's descendants, excluding deleted ones."""
     behind = entries[entries.index(entry) + 1 :]
     return [each.id for each in takewhile(lambda each: each.depth > entry.depth, behind) if each.mark != GONE]

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from hashell.authoring.changedlines import changed_lines, lines_of
+from hashell.authoring.changedlines import changed_lines, statement_lines
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass
 
 
 @dataclass(frozen=True)
-class Overlap:
+class DraftConflict:
     """A conflict on the object `name`. `lines` is the diff from the cluster's version (-) to the draft's (+)."""
 
     name: str
     lines: tuple[str, ...]
 
 
-def overlap_of(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> Overlap:
+def describe_conflict(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> DraftConflict:
     """Return the conflict for an object, falling back to the descriptions in `clashes` if the crm text is equal."""
-    return Overlap(name, tuple(changed_lines(lines_of(theirs, name), lines_of(mine, name)) or clashes))
+    return DraftConflict(
+        name, tuple(changed_lines(statement_lines(theirs, name), statement_lines(mine, name)) or clashes)
+    )

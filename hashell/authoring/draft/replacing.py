@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.grammar.apply import Mode, apply_statements
-from hashell.grammar.cib import fault, object_id
+from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit import objects
 from hashell.grammar.tree import Statement, keyword_of
@@ -23,8 +23,8 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
         old = config.get(instead)
         names = [_name(statement) for statement in statements]
         for statement, name in zip(statements, names):
-            if name and name != instead and _there(config, statement, name):
-                raise fault(f"{name} already exists", "choose another id")
+            if name and name != instead and _exists(config, statement, name):
+                raise object_error(f"{name} already exists", "choose another id")
         heir = next((s for s in statements if s.keyword == keyword_of(old)), None)
         replaced = instead in names or "" in names
         if not replaced and heir is not None and old.tag != "node":
@@ -40,5 +40,5 @@ def _name(statement: Statement) -> str:
     return object_id(statement.element) if statement.keyword == "fencing_topology" else statement.id
 
 
-def _there(config: Configuration, statement: Statement, name: str) -> bool:
+def _exists(config: Configuration, statement: Statement, name: str) -> bool:
     return (config.find_node(name) if statement.is_node else config.find(name)) is not None

@@ -10,7 +10,7 @@ from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.diagnostics import AbsentAgent, AbsentFile, NoNetwork
 from hashell.grammar.edit.values import set_parameter
 from hashell.grammar.sentences.links import links_in
-from hashell.grammar.startorder import around
+from hashell.grammar.startorder import ids_with_ancestors
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.authoring.draft.draft import Finding
 
 
-def cannot_start(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
+def find_unstartable(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
     """Map each resource that cannot start to the reason: its own finding, or a dependency that cannot start."""
     found: dict[str, str] = {}
     for finding in findings:
@@ -29,25 +29,25 @@ def cannot_start(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
     while waiting:
         name = waiting.pop(0)
         element = cib.find(name)
-        inside = {name} if element is None else around(element)
-        needing = [*_later(cib, name), *(link.then for link in firm if link.first in inside)]
-        for other in (part for each in needing for part in _inside(cib, each)):
+        inside = {name} if element is None else ids_with_ancestors(element)
+        needing = [*_later_group_members(cib, name), *(link.then for link in firm if link.first in inside)]
+        for other in (part for each in needing for part in _primitive_ids(cib, each)):
             if other not in found:
                 found[other] = f"it needs {name}"
                 waiting.append(other)
     return found
 
 
-def as_it_would_run(findings: Iterable[Finding], cib: Cib) -> _Element:
+def with_unstartable_stopped(findings: Iterable[Finding], cib: Cib) -> _Element:
     """Return a copy of the CIB with unstartable resources stopped, because the scheduler would assume they start."""
     known = Cib(deepcopy(cib.root))
-    for name in cannot_start(findings, cib):
+    for name in find_unstartable(findings, cib):
         if any(element.get("id") == name for element in known.configuration.iterfind("resources//primitive")):
             set_parameter(known, name, "target-role", "Stopped", tag="meta_attributes")
     return known.root
 
 
-def _later(cib: Cib, name: str) -> Iterator[str]:
+def _later_group_members(cib: Cib, name: str) -> Iterator[str]:
     """Yield the members that follow a resource in its group."""
     element = cib.find(name)
     holder = cib.container_of(element) if element is not None else None
@@ -55,7 +55,7 @@ def _later(cib: Cib, name: str) -> Iterator[str]:
         yield from (object_id(each) for each in element.itersiblings("primitive"))
 
 
-def _inside(cib: Cib, name: str) -> list[str]:
+def _primitive_ids(cib: Cib, name: str) -> list[str]:
     """Return the ids of the primitives in a resource, or the name itself if it is unknown."""
     element = cib.find(name)
     return [name] if element is None else [object_id(each) for each in element.iter("primitive")]

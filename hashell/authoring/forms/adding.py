@@ -18,7 +18,7 @@ from hashell.ra.catalogue import known_names, purposes, summary_of
 
 # The entry that opens the text editor instead of a form.
 AS_TEXT = "text"
-_MOST = 200
+_MAX_RESULTS = 200
 _AGENT = re.compile(r"\b(?:ocf|stonith|systemd):[\w:.@-]+")
 # Built-in fence agents that must not be mistaken for power switches.
 _NO_DEVICES = {
@@ -45,7 +45,7 @@ _OTHERS = (
 
 
 @dataclass(frozen=True)
-class Addable:
+class CatalogueEntry:
     """A catalogue entry. `what` is the argument for `new_form`, and `words` are extra search keywords."""
 
     what: str
@@ -56,7 +56,7 @@ class Addable:
     absent: bool = False  # its agent is not installed on any node
 
 
-def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[Addable]:
+def list_catalogue(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[CatalogueEntry]:
     """Return all catalogue entries: wizards, well-known and installed agents, and other object types.
 
     `only` means that the cluster is running, so entries whose agents are not installed are marked as absent.
@@ -74,25 +74,27 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
     for element in config.objects():
         if element.tag == "template":
             name = object_id(element)
-            found.append(Addable(f"@{name}", f"@{name}", "a new resource from this template", read_agent(element).type))
-    found += [Addable(what, name, about, words, last) for what, name, about, words in _OTHERS]
+            found.append(
+                CatalogueEntry(f"@{name}", f"@{name}", "a new resource from this template", read_agent(element).type)
+            )
+    found += [CatalogueEntry(what, name, about, words, last) for what, name, about, words in _OTHERS]
     if not only:  # nodes are added to a running cluster with `cluster join`
-        found.append(Addable("node", "node", "a cluster node", "add machine computer", last))
+        found.append(CatalogueEntry("node", "node", "a cluster node", "add machine computer", last))
     set_ups = wizard_names()
     for name in dict.fromkeys([*known_names(), *installed]):
         if not name.endswith("@"):  # a systemd template unit
             about = summary_of(name) or _NO_DEVICES.get(name) or _kind(name)
-            short = _short(name)
+            short = _short_agent_name(name)
             title = name.removeprefix("ocf:") if short in set_ups else short
             place, absent = places.get(name, last + 1), only and name not in there
             found.append(_addable(name, title, about, known.get(name, ""), place, absent))
     for name in config.node_names():
-        found.append(Addable(f"node {name}", f"node {name}", "its attributes and capacity", "", last))
+        found.append(CatalogueEntry(f"node {name}", f"node {name}", "its attributes and capacity", "", last))
     return found
 
 
-def _addable(what: str, name: str, about: str, words: str, place: int, absent: bool) -> Addable:
-    return Addable(what, name, f"not installed here: {about}" if absent else about, words, place, absent)
+def _addable(what: str, name: str, about: str, words: str, place: int, absent: bool) -> CatalogueEntry:
+    return CatalogueEntry(what, name, f"not installed here: {about}" if absent else about, words, place, absent)
 
 
 def _agents_of(wizard: Wizard) -> set[str]:
@@ -101,7 +103,7 @@ def _agents_of(wizard: Wizard) -> set[str]:
     return {agent for line in always for agent in _AGENT.findall(line)}
 
 
-def _short(name: str) -> str:
+def _short_agent_name(name: str) -> str:
     """Return an agent's name without the usual class and provider prefix."""
     return name.removeprefix("ocf:heartbeat:").removeprefix("ocf:").removeprefix("stonith:")
 
@@ -120,28 +122,28 @@ def _kind(name: str) -> str:
     )
 
 
-def fitting(things: Sequence[Addable], text: str) -> list[Addable]:
+def search_catalogue(things: Sequence[CatalogueEntry], text: str) -> list[CatalogueEntry]:
     """Return the entries that match every word of `text`, best first. An empty text lists all, wizards first.
 
     Missing agents come last, as do legacy plugins unless searched for. If nothing matches, typos are tolerated.
     """
     words = text.lower().split()
-    scored = _scored(things, words, _fit) or _scored(things, words, _near)
+    scored = _score_entries(things, words, _match_score) or _score_entries(things, words, _fuzzy_match_score)
 
-    def is_last(thing: Addable) -> bool:
+    def is_last(thing: CatalogueEntry) -> bool:
         return thing.absent or (not words and _is_old_plugin(thing.what))
 
     scored.sort(key=lambda pair: (is_last(pair[1]), -pair[0], pair[1].place, pair[1].name))
-    return [thing for _, thing in scored[:_MOST]]
+    return [thing for _, thing in scored[:_MAX_RESULTS]]
 
 
-def _scored(
-    things: Sequence[Addable], words: Sequence[str], fit: Callable[[Addable, str], int]
-) -> list[tuple[int, Addable]]:
+def _score_entries(
+    things: Sequence[CatalogueEntry], words: Sequence[str], fit: Callable[[CatalogueEntry, str], int]
+) -> list[tuple[int, CatalogueEntry]]:
     return [(sum(scores), thing) for thing in things if all(scores := [fit(thing, word) for word in words])]
 
 
-def _fit(thing: Addable, word: str) -> int:
+def _match_score(thing: CatalogueEntry, word: str) -> int:
     """Return how well a search word matches an entry, from 0 (no match) to 100."""
     own = thing.name.lower().rpartition(":")[2]
     purposes, about = thing.words.lower().split(), thing.about.lower().split()
@@ -156,8 +158,8 @@ def _fit(thing: Addable, word: str) -> int:
     return 40 if any(one.startswith(word) for one in about) else 0
 
 
-def _near(thing: Addable, word: str) -> int:
+def _fuzzy_match_score(thing: CatalogueEntry, word: str) -> int:
     """Return the match score of a search word, tolerating a typo."""
     names = [thing.name.lower().rpartition(":")[2], *thing.words.lower().split()]
     near = len(word) > 3 and difflib.get_close_matches(word, names, 1, 0.8)
-    return _fit(thing, word) or (20 if near else 0)
+    return _match_score(thing, word) or (20 if near else 0)

@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.authoring.forms.elementform import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.optionfields import option_slots, resource_options
-from hashell.authoring.forms.places import Attribute, Members, Pair, Part
+from hashell.authoring.forms.places import Attribute, ChildAttributes, Members, Pair
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
@@ -65,7 +65,7 @@ def new_container_form(config: Configuration, tag: str) -> ElementForm:
     return ElementForm(config, element, tag, slots, title=f"new: {tag}", about=_KINDS[tag][0])
 
 
-def as_they_start(config: Configuration, names: Iterable[str]) -> list[str]:
+def sort_by_start_order(config: Configuration, names: Iterable[str]) -> list[str]:
     """Sort resources into the usual group order: storage, addresses, then services."""
 
     def rank(name: str) -> int:
@@ -141,15 +141,15 @@ def _bundle(element: Element) -> Iterator[Slot]:
     for name, about, kind in _NETWORK:
         field = Field(name, about, "network", kind=kind, first=name == "ip-range-start")
         yield Slot(field, Attribute(name, "network"))
-    yield from _parts(element, "network", "port-mapping", "a forwarded port: port=8080 internal-port=80")
-    yield from _parts(
+    yield from _mapping_slots(element, "network", "port-mapping", "a forwarded port: port=8080 internal-port=80")
+    yield from _mapping_slots(
         element, "storage", "storage-mapping", "a mounted directory: source-dir=/srv target-dir=/data options=rw"
     )
 
 
-def _parts(element: Element, inside: str, tag: str, about: str) -> Iterator[Slot]:
+def _mapping_slots(element: Element, inside: str, tag: str, about: str) -> Iterator[Slot]:
     """Yield a field for each existing port or storage mapping, and an empty one for adding another."""
     there = [part.get("id", "") for part in element.findall(f"{inside}/{tag}")]
     for number, ident in enumerate([*there, ""], 1):
         name = f"{tag} {number}" if ident or there else tag
-        yield Slot(Field(name, about, inside, kind="pairs", first=bool(ident)), Part(inside, tag, ident))
+        yield Slot(Field(name, about, inside, kind="pairs", first=bool(ident)), ChildAttributes(inside, tag, ident))

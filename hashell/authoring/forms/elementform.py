@@ -9,9 +9,9 @@ from functools import cached_property
 from lxml import etree
 
 from hashell.authoring.forms.field import Field
-from hashell.authoring.forms.form import refuse_faults
-from hashell.authoring.forms.places import Attribute, Place
-from hashell.grammar.cib import fault, object_id
+from hashell.authoring.forms.form import require_valid_values
+from hashell.authoring.forms.places import Attribute, FieldBinding
+from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.render_parts import Style
@@ -26,7 +26,7 @@ class Slot:
     """A form field and the binding that locates its value in the XML."""
 
     field: Field
-    place: Place
+    place: FieldBinding
 
 
 class ElementForm:
@@ -54,7 +54,7 @@ class ElementForm:
 
     def statement(self, values: Mapping[str, str]) -> str:
         """Return the object's crm statement with the changed values applied. Raises HashellError if any is invalid."""
-        refuse_faults(self, values)
+        require_valid_values(self, values)
         changed = [
             s for s in self._slots if values.get(s.field.key, "") != self.values[s.field.key] and s.field.key in values
         ]
@@ -64,7 +64,7 @@ class ElementForm:
         if not self.subject and "id" in self.values:
             made.set("id", values.get("id") or self.fields[0].default)
         if made.get("id") != self._element.get("id") and self._config.find(made.get("id", "")) is not None:
-            raise fault(f"{made.get('id')} already exists", "choose another id")
+            raise object_error(f"{made.get('id')} already exists", "choose another id")
         for slot in changed:
             slot.place.write(made, values[slot.field.key])
         return self._text(made)

@@ -58,10 +58,10 @@ class Field:
         if not value:
             return "is missing" if self.required else ""
         if self.kind in _LISTED:
-            return self._strange([value])
+            return self._unknown_choice_error([value])
         if self.kind in ("resources", "levels"):
             given = re.split(r"[\s,]+", value.strip())
-            return self._strange(given) or (_twice(given) if self.kind == "resources" else "")
+            return self._unknown_choice_error(given) or (_duplicate_error(given) if self.kind == "resources" else "")
         wanted = KINDS.get(self.kind)
         return f"cannot be '{value}': {wanted.wanted}" if wanted is not None and not wanted.test(value) else ""
 
@@ -69,7 +69,7 @@ class Field:
         """Return whether an invalid value could become valid with more characters."""
         return self.kind == "ip" and set(value.lower()) <= _OF_ADDRESSES
 
-    def _strange(self, given: list[str]) -> str:
+    def _unknown_choice_error(self, given: list[str]) -> str:
         known = {choice.value.lower() for choice in self.choices}
         strange = next((one for one in given if one.lower() not in known), None)
         if strange is None:
@@ -79,6 +79,6 @@ class Field:
         return f"cannot be '{strange}': {listed}"
 
 
-def _twice(given: list[str]) -> str:
+def _duplicate_error(given: list[str]) -> str:
     again = next((one for one in given if given.count(one) > 1), "")
     return f"has {again} twice" if again else ""

@@ -38,7 +38,7 @@ class Form(Protocol):
         """
 
 
-def faults_in(form: Form, values: Mapping[str, str]) -> dict[str, str]:
+def find_field_errors(form: Form, values: Mapping[str, str]) -> dict[str, str]:
     """Return the validation errors by field key.
 
     Unchanged values of an existing object are not checked, so they cannot block other edits.
@@ -54,9 +54,9 @@ def faults_in(form: Form, values: Mapping[str, str]) -> dict[str, str]:
     return found
 
 
-def refuse_faults(form: Form, values: Mapping[str, str]) -> None:
+def require_valid_values(form: Form, values: Mapping[str, str]) -> None:
     """Raise HashellError listing all invalid values, if there are any."""
-    found = faults_in(form, values)
+    found = find_field_errors(form, values)
     names = {field.key: field.name for field in form.fields}
     if found:
         raise HashellError(*(ObjectFault(message=f"{names[key]} {problem}") for key, problem in found.items()))

@@ -8,9 +8,9 @@ from hashell.authoring.forms.clusterforms import new_options_form, node_form, op
 from hashell.authoring.forms.containers import container_form, new_container_form
 from hashell.authoring.forms.form import Form
 from hashell.authoring.forms.resources import new_resource_form, resource_form
-from hashell.authoring.forms.setups import setup_form
+from hashell.authoring.forms.setups import wizard_form
 from hashell.grammar.agents import AgentDirectory
-from hashell.grammar.cib import fault
+from hashell.grammar.cib import object_error
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import CONTAINERS, PROPERTY_LIKE, keyword_of
 
@@ -36,7 +36,7 @@ def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:
         return topology_form(config)
     made = {"tag": tag_form, "role": role_form, "alert": alert_form}.get(keyword)
     if made is None:
-        raise fault(f"{name} has no form", "it can be edited as text")
+        raise object_error(f"{name} has no form", "it can be edited as text")
     return made(config, element)
 
 
@@ -49,7 +49,7 @@ def new_form(config: Configuration, agents: AgentDirectory, what: str) -> Form:
     """
     kind, _, name = what.partition(" ")
     if what.startswith(WIZARD):
-        return setup_form(config, what.removeprefix(WIZARD))
+        return wizard_form(config, what.removeprefix(WIZARD))
     if kind == "template" and name:
         return new_resource_form(config, agents, name, "rsc_template")
     if kind == "node":

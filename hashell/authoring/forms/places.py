@@ -19,7 +19,7 @@ Element = etree._Element
 _ORDER = ("instance_attributes", "meta_attributes", "utilization", "operations")
 
 
-class Place(Protocol):
+class FieldBinding(Protocol):
     """Reads and writes one field's value in an XML element. An empty value means unset."""
 
     def read(self, element: Element) -> str: ...
@@ -74,7 +74,7 @@ class Pair:
         if found is not None and value:
             found.set("value", value)
         elif found is not None:
-            _take_out(found)
+            _remove_and_prune(found)
         elif value:
             etree.SubElement(_set_for(element, self.tag), "nvpair", name=self.name, value=value)
 
@@ -84,7 +84,7 @@ class Pair:
         return next((p for name in (self.name, *self.also) for p in pairs if p.get("name") == name), None)
 
 
-def _take_out(part: Element) -> None:
+def _remove_and_prune(part: Element) -> None:
     """Remove an nvpair or operation, and its parent element if that becomes empty."""
     holder = part.getparent()
     detach(part)
@@ -106,7 +106,7 @@ def _set_for(element: Element, tag: str) -> Element:
     return made
 
 
-def _pairs_in(value: str) -> dict[str, str]:
+def _parse_pairs(value: str) -> dict[str, str]:
     """Parse `name=value name=value` into a dict."""
     return {name: text for name, _, text in (word.partition("=") for word in shlex.split(value))}
 
@@ -122,10 +122,10 @@ class OtherPairs:
         return " ".join(quote_word(f"{p.get('name')}={p.get('value')}") for p in self._pairs(element))
 
     def write(self, element: Element, value: str) -> None:
-        wanted = _pairs_in(value)
+        wanted = _parse_pairs(value)
         for pair in self._pairs(element):
             if pair.get("name") not in wanted:
-                _take_out(pair)
+                _remove_and_prune(pair)
         for name, text in wanted.items():
             Pair(self.tag, name).write(element, text)
 
@@ -164,7 +164,7 @@ class Operation:
         elif not self.essential:
             found.attrib.pop(self.attribute, "")
         else:
-            _take_out(found)
+            _remove_and_prune(found)
 
     def _find(self, element: Element) -> Element | None:
         role = dict(self.advised).get("role")
@@ -202,7 +202,7 @@ class Members:
 
 
 @dataclass(frozen=True)
-class Part:
+class ChildAttributes:
     """A binding to all attributes of the child `ident` of `inside` (a new child if empty), as `name=value` words."""
 
     inside: str
@@ -220,14 +220,14 @@ class Part:
             for name in [name for name in found.attrib if name != "id"]:
                 del found.attrib[name]
         if not value and found is not None:
-            _take_out(found)
+            _remove_and_prune(found)
         if not value:
             return
         if found is None:
             holder = element.find(self.inside)
             holder = holder if holder is not None else etree.SubElement(element, self.inside)
             found = etree.SubElement(holder, self.tag)
-        for name, text in _pairs_in(value).items():
+        for name, text in _parse_pairs(value).items():
             found.set(name, text)
 
     def _find(self, element: Element) -> Element | None:

@@ -11,9 +11,9 @@ from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.operationfields import advised_operations, operation_slots
 from hashell.authoring.forms.optionfields import FLAGS, option_field, option_slots, pairs_slot, resource_options
 from hashell.authoring.forms.places import Pair, own_sets
-from hashell.grammar.agents import AgentDirectory, AgentInfo, Parameter, named_agent
-from hashell.grammar.checkaddresses import brought_addresses, listens_by
-from hashell.grammar.cib import fault, object_id
+from hashell.grammar.agents import AgentDirectory, AgentInfo, Parameter, resolve_agent_name
+from hashell.grammar.checkaddresses import find_virtual_ips, get_listen_parameter
+from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
 from hashell.grammar.valuetypes import kind_of
@@ -21,15 +21,15 @@ from hashell.lightclass import replace
 from hashell.model.fenceoptions import FENCE_OPTIONS
 from hashell.model.query import Agent, CibQuery
 from hashell.model.resourceoptions import GUEST_OPTIONS
-from hashell.model.secrets import HIDDEN, is_secret, without_login
+from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 
 Element = etree._Element
 
 # Fence agent parameters that the fencer supplies itself.
-_GIVEN = ("action", "port", "plug", "method", "nodename")
+_FENCER_PARAMETERS = ("action", "port", "plug", "method", "nodename")
 _FENCE_FIRST = ("pcmk_host_list", "pcmk_host_map")
 # Agents whose resources can be guest nodes.
-_MACHINES = ("VirtualDomain", "Xen", "lxc")
+_GUEST_AGENTS = ("VirtualDomain", "Xen", "lxc")
 _NEEDS = "node capacity that it needs: cpu=2 memory=4096"
 _SHOWN = 6  # parameters shown initially if none is required or common
 
@@ -40,11 +40,11 @@ def resource_form(config: Configuration, agents: AgentDirectory, element: Elemen
     info = agents.info(*agent) or AgentInfo(partial=True)
     slots = [id_slot(), *_slots(config, element, agent, info)]
     title = object_id(element)
-    about = _about(agent, info) + _where_ruled(config, element)
+    about = _about(agent, info) + _conditional_parameters_note(config, element)
     return ElementForm(config, element, keyword_of(element), slots, title=title, about=about)
 
 
-def _where_ruled(config: Configuration, element: Element) -> str:
+def _conditional_parameters_note(config: Configuration, element: Element) -> str:
     """Return a note on parameters that also have rule-dependent values, which the form does not show."""
     names = config.query.parameters(element).conditional_names()
     return f"; rules also set {', '.join(names)}: key v shows all values" if names else ""
@@ -62,13 +62,13 @@ def new_resource_form(
     if what.startswith("@"):
         element.set("template", object_id(config.get(what[1:])))
     else:
-        standard, provider, kind = named_agent(agents, what)
+        standard, provider, kind = resolve_agent_name(agents, what)
         element.attrib.update({"class": standard, **({"provider": provider} if provider else {}), "type": kind})
     agent = config.query.agent(element)
     info = agents.info(*agent)
     if info is None:
         near = agents.near(agent.klass, agent.type)
-        raise fault(f"there is no agent {what}", f"did you mean '{near}'?" if near else "")
+        raise object_error(f"there is no agent {what}", f"did you mean '{near}'?" if near else "")
     if not element.get("template"):
         operations = etree.SubElement(element, "operations")
         for advised in advised_operations(info, fence=agent.is_fencing):
@@ -82,7 +82,7 @@ def new_resource_form(
 def _propose_address(config: Configuration, element: Element) -> None:
     """Preset a new server's listen address if there is exactly one virtual IP and no other server uses it."""
     query = config.query
-    parameter, addresses = listens_by(query.agent(element).type), list(brought_addresses(config).values())
+    parameter, addresses = get_listen_parameter(query.agent(element).type), list(find_virtual_ips(config).values())
     if not parameter or parameter in query.parameters(element):
         return
     taken = {value for each in query.primitives() for value in query.parameters(each).possible(parameter)}
@@ -92,7 +92,7 @@ def _propose_address(config: Configuration, element: Element) -> None:
 
 
 def _slots(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> list[Slot]:
-    guest = agent.type in _MACHINES or "remote-node" in config.query.meta(element)
+    guest = agent.type in _GUEST_AGENTS or "remote-node" in config.query.meta(element)
     fence = agent.is_fencing
     return [
         *_parameters(config, element, agent, info, tuple(Choice(name, "node") for name in config.node_names())),
@@ -111,7 +111,7 @@ def _parameters(
     config: Configuration, element: Element, agent: Agent, info: AgentInfo, nodes: tuple[Choice, ...]
 ) -> Iterator[Slot]:
     tag, fence = "instance_attributes", agent.is_fencing
-    given = _given(element, tag)
+    given = _own_values(element, tag)
     inherited = _find_inherited(config.query, element)
     former = {p.former for p in info.parameters.values() if p.former}
     known = [p for p in info.parameters.values() if p.name not in former or p.name in given]
@@ -121,11 +121,11 @@ def _parameters(
     first |= given.keys()
     named = []
     for parameter in sorted(known, key=lambda p: (not p.required, not p.common)):
-        exempt = fence and parameter.name in _GIVEN
+        exempt = fence and parameter.name in _FENCER_PARAMETERS
         field = _field(parameter, inherited.get(parameter.name, ""), parameter.name in first and not exempt, exempt)
         named += [parameter.name, parameter.former]
         named_before = (parameter.former,) if parameter.former else ()
-        yield Slot(_concealed(field, given), Pair(tag, parameter.name, named_before))
+        yield Slot(_mask_if_secret(field, given), Pair(tag, parameter.name, named_before))
     for option in FENCE_OPTIONS if fence else ():
         if option.name not in named:
             named.append(option.name)
@@ -136,7 +136,7 @@ def _parameters(
     for name in given:
         if name not in named:
             about = "not known to its agent" if not info.partial else "a parameter of its agent"
-            yield Slot(_concealed(Field(name, about), given), Pair(tag, name))
+            yield Slot(_mask_if_secret(Field(name, about), given), Pair(tag, name))
     if info.partial:
         yield pairs_slot("others", "parameters of its agent: name=value …", "params", tag, [*named, *given], first=True)
 
@@ -152,14 +152,14 @@ def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
     }
 
 
-def _concealed(field: Field, given: Mapping[str, str]) -> Field:
+def _mask_if_secret(field: Field, given: Mapping[str, str]) -> Field:
     """Return the field, masked if its value is a secret or contains credentials."""
     value = given.get(field.name, "")
-    is_one = field.kind == "string" and (is_secret(field.name) or without_login(value) != value)
+    is_one = field.kind == "string" and (is_secret(field.name) or redact_url_password(value) != value)
     return replace(field, kind="secret") if is_one else field
 
 
-def _given(element: Element, tag: str) -> dict[str, str]:
+def _own_values(element: Element, tag: str) -> dict[str, str]:
     """Return the unconditional nvpair values set directly on an object."""
     pairs = [p for one in reversed(own_sets(element, tag)) for p in one.findall("nvpair")]
     return {p.get("name", ""): p.get("value", "") for p in pairs if p.get("name") and p.get("value") is not None}
@@ -178,7 +178,7 @@ def _field(parameter: Parameter, inherited: str, first: bool, exempt: bool) -> F
         text=parameter.text,
         kind=kind,
         required=parameter.required and not inherited and not exempt,
-        default=(HIDDEN if inherited and kind == "secret" else without_login(inherited)) or parameter.default,
+        default=(HIDDEN if inherited and kind == "secret" else redact_url_password(inherited)) or parameter.default,
         choices=choices,
         first=first,
     )

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from hashell.authoring.forms.elementform import free_id
 from hashell.authoring.forms.field import Choice, Field
-from hashell.authoring.forms.form import refuse_faults
+from hashell.authoring.forms.form import require_valid_values
 from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
@@ -14,7 +14,7 @@ from hashell.grammar.configuration import Configuration
 _KINDS = {"number": "score", "list": "string"}
 
 
-class SetupForm:
+class WizardForm:
     """The form for a wizard's parameters. The ids of the generated objects start with its `id` value."""
 
     subject = ""
@@ -27,7 +27,7 @@ class SetupForm:
 
     def statement(self, values: Mapping[str, str]) -> str:
         """Return the wizard's statements for these values. Raises HashellError if any is invalid."""
-        refuse_faults(self, values)
+        require_valid_values(self, values)
         given = {field.name: values.get(field.key, "") or field.default for field in self.fields}
         return self._wizard.generate({name: value for name, value in given.items() if value})
 
@@ -50,6 +50,6 @@ class SetupForm:
         return tuple(map(Choice, self._config.node_names() if kind == "node" else ()))
 
 
-def setup_form(config: Configuration, name: str) -> SetupForm:
+def wizard_form(config: Configuration, name: str) -> WizardForm:
     """Return the form for the named wizard. Raises HashellError if it does not exist."""
-    return SetupForm(config, load_wizard(name))
+    return WizardForm(config, load_wizard(name))

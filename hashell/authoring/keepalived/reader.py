@@ -49,13 +49,13 @@ class _Tree:
         self._stray = 0  #: top-level lines since the last block; keepalived has only a few such keywords
 
     @property
-    def _around(self) -> list[Item]:
+    def _current_block(self) -> list[Item]:
         return self.open[-1].inside if self.open else self.top
 
     def add(self, words: list[str], place: Place) -> None:
         """Add an item for the words of a line, or of its part before a brace."""
         if words:
-            self._around.append(Item(words[0], words[1:], place))
+            self._current_block.append(Item(words[0], words[1:], place))
             self._stray += not self.open
         if self._stray > MAX_ERRORS:
             raise input_error(
@@ -64,16 +64,16 @@ class _Tree:
 
     def begin(self, place: Place) -> None:
         """Open a block for the preceding item, which may be on the previous line."""
-        if not self._around:
-            raise _wrong(place, "a { without a name before it")
+        if not self._current_block:
+            raise _brace_error(place, "a { without a name before it")
         if len(self.open) == MAX_NESTING:
-            raise _wrong(place, f"blocks are nested more than {MAX_NESTING} levels deep")
+            raise _brace_error(place, f"blocks are nested more than {MAX_NESTING} levels deep")
         self._stray = 0
-        self.open.append(self._around[-1])
+        self.open.append(self._current_block[-1])
 
     def end(self, place: Place) -> None:
         if not self.open:
-            raise _wrong(place, "a } without an opening brace")
+            raise _brace_error(place, "a } without an opening brace")
         self.open.pop()
 
 
@@ -91,9 +91,9 @@ def read(text: str, file: str, preprocessor: Preprocessor | None = None) -> list
             (tree.begin if brace == "{" else tree.end)(place)
         tree.add(words, place)
     if tree.open:
-        raise _wrong(tree.open[-1].place, f"{tree.open[-1].name} has no }}")
+        raise _brace_error(tree.open[-1].place, f"{tree.open[-1].name} has no }}")
     return tree.top
 
 
-def _wrong(place: Place, message: str) -> HashellError:
+def _brace_error(place: Place, message: str) -> HashellError:
     return input_error(place, message, "balance the braces")

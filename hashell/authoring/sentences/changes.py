@@ -35,7 +35,7 @@ _ALONE = ("defined", "not_defined")
 ANOTHER, OTHERWISE, OTHERS, AT_TIMES = "and", "or", "others", "times"
 
 
-def fresh(relation: str, subject: str, other: str = "") -> dict[str, str]:
+def initial_values(relation: str, subject: str, other: str = "") -> dict[str, str]:
     """Return the initial slot values of a constraint on `subject`, one or more resources separated by spaces."""
     values = {"keyword": KEYWORDS[relation], "id": "", "relation": relation}
     match KEYWORDS[relation]:
@@ -71,13 +71,13 @@ def _target(names: str) -> str:
     return f"{{ {names} }}" if " " in names.strip() and names[0] not in "{/" else names
 
 
-def changed(values: Values, slot: str, value: str) -> dict[str, str]:
+def update_slot(values: Values, slot: str, value: str) -> dict[str, str]:
     """Return the slot values with one changed and its dependent slots adjusted."""
-    new = _changed(values, slot, value)
-    return new if slot == "2.action" else _doing_the_same(values, new)
+    new = _apply_slot_change(values, slot, value)
+    return new if slot == "2.action" else _preserve_then_action(values, new)
 
 
-def _doing_the_same(old: Values, new: dict[str, str]) -> dict[str, str]:
+def _preserve_then_action(old: Values, new: dict[str, str]) -> dict[str, str]:
     """Preserve an order's then-action if the edit has changed its implicit default."""
     if old["keyword"] != "order" or new["keyword"] != "order" or len(parts_of(new)) < 2:
         return new
@@ -85,27 +85,27 @@ def _doing_the_same(old: Values, new: dict[str, str]) -> dict[str, str]:
     return new if then_action(new) == then else {**new, "2.action": then}
 
 
-def _changed(values: Values, slot: str, value: str) -> dict[str, str]:
+def _apply_slot_change(values: Values, slot: str, value: str) -> dict[str, str]:
     head, _, name = slot.rpartition(".")
     new = {**values, slot: value}
     if name == "relation":
-        return _related(values, slot, value)
+        return _change_relation(values, slot, value)
     if name == "where":
-        return _placed(new, slot.removesuffix("where"), value)
+        return _change_location(new, slot.removesuffix("where"), value)
     if name == "attribute":
-        return _about_another(values, new, head, value)
+        return _change_attribute(values, new, head, value)
     if name == "test":
-        return _tested(values, new, head, value)
+        return _change_test(values, new, head, value)
     if slot == "resources":
         return new | {slot: _target(value)}
     if name == "resources" and not value and len(parts_of(values)) > 2:
-        return _without_party(values, int(head))
+        return _remove_resource_set(values, int(head))
     return new
 
 
-def _related(values: Values, slot: str, relation: str) -> dict[str, str]:
+def _change_relation(values: Values, slot: str, relation: str) -> dict[str, str]:
     if KEYWORDS[relation] != values["keyword"]:
-        return fresh(relation, subject_of(values), _other(values)) | {"id": values["id"]}
+        return initial_values(relation, subject_of(values), _other(values)) | {"id": values["id"]}
     new = {**values, slot: relation}
     head = slot.removesuffix("relation")
     if BY_RULE in (relation, values[slot]) and relation != values[slot]:
@@ -120,7 +120,7 @@ def _related(values: Values, slot: str, relation: str) -> dict[str, str]:
 # -- locations ---------------------------------------------------------------------------------------------------
 
 
-def _placed(new: dict[str, str], head: str, where: str) -> dict[str, str]:
+def _change_location(new: dict[str, str], head: str, where: str) -> dict[str, str]:
     """Add a default condition if the location is rule-based, or remove the conditions if it names a node."""
     if where != NODES_WHERE:
         return _without_conditions(new, head)
@@ -144,7 +144,7 @@ def _without_conditions(values: Values, head: str) -> dict[str, str]:
     return {name: value for name, value in values.items() if not name.startswith(f"{head}if")}
 
 
-def _about_another(old: Values, new: dict[str, str], part: str, attribute: str) -> dict[str, str]:
+def _change_attribute(old: Values, new: dict[str, str], part: str, attribute: str) -> dict[str, str]:
     """Change a condition's attribute. An empty one removes it, and a switch to or from `date` resets its test."""
     head = part[: part.rindex("if")]
     if not attribute:
@@ -160,7 +160,7 @@ def _about_another(old: Values, new: dict[str, str], part: str, attribute: str) 
     return new | _condition(part, attribute, "eq", "")
 
 
-def _tested(old: Values, new: dict[str, str], part: str, test: str) -> dict[str, str]:
+def _change_test(old: Values, new: dict[str, str], part: str, test: str) -> dict[str, str]:
     if new.get(key(part, "attribute")) == DATE:
         return new | {key(part, "value"): _BEGINNINGS.get(test, "")} if test != old.get(key(part, "test")) else new
     return new | {key(part, "value"): ""} if test in _ALONE else new
@@ -169,7 +169,7 @@ def _tested(old: Values, new: dict[str, str], part: str, test: str) -> dict[str,
 # -- optional clauses ----------------------------------------------------------------------------------------------
 
 
-def _without_party(values: Values, gone: int) -> dict[str, str]:
+def _remove_resource_set(values: Values, gone: int) -> dict[str, str]:
     """Remove one resource set from the values and renumber the following ones."""
     kept: dict[str, str] = {}
     for name, value in values.items():
@@ -182,7 +182,7 @@ def _without_party(values: Values, gone: int) -> dict[str, str]:
 
 
 def additions(values: Values) -> Iterator[tuple[str, str]]:
-    """Yield the optional clauses that a sentence can take, as (argument for `added`, description)."""
+    """Yield the optional clauses that a sentence can take, as (argument for `add_clause`, description)."""
     if values.get("where") == NODES_WHERE:
         yield ANOTHER, "another condition; all must be true"
         yield OTHERWISE, "another condition; any one must be true"
@@ -192,7 +192,7 @@ def additions(values: Values) -> Iterator[tuple[str, str]]:
         yield OTHERS, "then other resources" if values["keyword"] == "order" else "and with other resources"
 
 
-def added(values: Values, what: str) -> dict[str, str]:
+def add_clause(values: Values, what: str) -> dict[str, str]:
     """Return the slot values with an optional clause appended."""
     if what == OTHERS:
         part, qualifier = str(len(parts_of(values)) + 1), "action" if values["keyword"] == "order" else "role"
@@ -208,7 +208,7 @@ def added(values: Values, what: str) -> dict[str, str]:
     return {**values, "join": what} | _condition(part_of("", number), "#uname", "eq", "")
 
 
-def about(values: Values) -> list[str]:
+def referenced_resources(values: Values) -> list[str]:
     """Return all resources that a constraint refers to."""
     if values["keyword"] == "location":
         return subject_of(values).split()

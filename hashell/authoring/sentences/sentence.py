@@ -14,9 +14,9 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.render_parts import comments_of
 from hashell.grammar.sentences.phrases import pieces_of, sentence
-from hashell.grammar.sentences.pieces import Piece, joined
-from hashell.grammar.sentences.reading import read
-from hashell.grammar.sentences.writing import written
+from hashell.grammar.sentences.pieces import Piece, join_pieces
+from hashell.grammar.sentences.reading import read_constraint_fields
+from hashell.grammar.sentences.writing import render_constraint
 from hashell.grammar.tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
@@ -55,7 +55,7 @@ class Sentence:
 
     @property
     def about(self) -> str:
-        return joined(pieces_of(self.values))
+        return join_pieces(pieces_of(self.values))
 
     @property
     def pieces(self) -> tuple[Piece, ...]:
@@ -87,20 +87,22 @@ class Sentence:
         if field.kind != "resources":
             return field.choices
         own = self.values.get(slot, "").split()
-        others = [name for name in changes.about(self.values) if name not in own]
-        related = {one for name in others for one in _around_and_inside(self.config, name)}
+        others = [name for name in changes.referenced_resources(self.values) if name not in own]
+        related = {one for name in others for one in _related_resource_ids(self.config, name)}
         found = [choice for choice in field.choices if choice.value not in related]
         return tuple(sorted(found, key=lambda choice: is_fence_agent(choice.about)))
 
-    def having(self, slot: str, value: str) -> Sentence:
+    def with_value(self, slot: str, value: str) -> Sentence:
         """Return a copy with a new value in one slot, which may add or remove other slots."""
         if slot == "id":
             return replace(self, values={**self.values, "id": value}, named=True)
         if slot == MORE and value in _RARE:
             return replace(self, opened=(*self.opened, value))
-        values = changes.added(self.values, value) if slot == MORE else changes.changed(self.values, slot, value)
+        values = (
+            changes.add_clause(self.values, value) if slot == MORE else changes.update_slot(self.values, slot, value)
+        )
         if not self.subject and not self.named:
-            values["id"] = _proposed(self.config, values)
+            values["id"] = _suggest_id(self.config, values)
         return replace(self, values=values)
 
     def statement(self, values: Mapping[str, str] | None = None) -> str:
@@ -108,7 +110,7 @@ class Sentence:
         whole = {**self.values, **(values or {})}
         if faults := replace(self, values=whole).faults():
             raise HashellError(*(ObjectFault(message=fault) for fault in faults.values()))
-        text = "\n".join([*self.comments, written(whole, self.config.style().referenced)])
+        text = "\n".join([*self.comments, render_constraint(whole, self.config.style().referenced)])
         self.config.parser.parse_text(text).check()
         return text
 
@@ -119,7 +121,7 @@ class Sentence:
             value = self.values.get(each.key, "")
             if value != self.before.get(each.key) and (problem := each.problem(value)):
                 found[each.key] = f"{each.name} {problem}"
-        names = changes.about(self.values) if self.values["keyword"] != "location" else []
+        names = changes.referenced_resources(self.values) if self.values["keyword"] != "location" else []
         if twice := next((name for name in names if names.count(name) > 1), ""):
             found.setdefault("2.resources", f"{twice} cannot depend on itself")
         return found
@@ -140,10 +142,10 @@ class Sentence:
     def _is_promotable(self, slot: str) -> bool:
         part = slot.rpartition(".")[0]
         names = self.values.get(f"{part}.resources", self.values.get("resources", "")).split()
-        return any(_promotable(self.config, name) for name in names)
+        return any(_is_promotable_resource(self.config, name) for name in names)
 
 
-def _around_and_inside(config: Configuration, name: str) -> Iterator[str]:
+def _related_resource_ids(config: Configuration, name: str) -> Iterator[str]:
     """Yield the ids of a resource, its parents and its children."""
     yield name
     element = config.find(name)
@@ -151,14 +153,14 @@ def _around_and_inside(config: Configuration, name: str) -> Iterator[str]:
         yield from map(object_id, (*element.iterancestors(*CONTAINERS), *element.iter("primitive", *CONTAINERS)))
 
 
-def _promotable(config: Configuration, name: str) -> bool:
+def _is_promotable_resource(config: Configuration, name: str) -> bool:
     element = config.find(name)
     return element is not None and config.query.is_promotable(element)
 
 
-def _proposed(config: Configuration, values: Mapping[str, str]) -> str:
+def _suggest_id(config: Configuration, values: Mapping[str, str]) -> str:
     """Return an unused constraint id derived from its resources and relation."""
-    first, *others = changes.about(values) or ["rule"]
+    first, *others = changes.referenced_resources(values) or ["rule"]
     if values["keyword"] == "order" and others:
         first, others = others[-1], [first]
     object_ = others[0] if others else values.get("ticket") or values.get("where") or ""
@@ -174,16 +176,16 @@ def rule_of(config: Configuration, name: str) -> Sentence | None:
         return None
     bare = config.normalised(element)
     style = config.style(reveal=True)
-    values = read(bare)
-    if written(values, style.referenced) != config.text_of(element, style, one_line=True):
+    values = read_constraint_fields(bare)
+    if render_constraint(values, style.referenced) != config.text_of(element, style, one_line=True):
         return None
     return Sentence(config, values, name, tuple(comments_of(element)), before=values)
 
 
 def new_rule(config: Configuration, resource: str, relation: str = changes.WITH) -> Sentence:
     """Return a new, incomplete constraint sentence for a resource."""
-    values = changes.fresh(relation, resource)
-    return Sentence(config, values | {"id": _proposed(config, values)})
+    values = changes.initial_values(relation, resource)
+    return Sentence(config, values | {"id": _suggest_id(config, values)})
 
 
 def sentence_of(config: Configuration, name: str) -> str:

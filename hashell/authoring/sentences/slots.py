@@ -54,7 +54,7 @@ _KINDS_OF_NODES = {"cluster": "a full member", "remote": "a remote node", "conta
 
 
 @dataclass(frozen=True)
-class Targets(Field):
+class ResourceTargetsField(Field):
     """A field for the resources of a location constraint: names, bracketed sets or a /PATTERN/."""
 
     def problem(self, value: str) -> str:
@@ -64,7 +64,7 @@ class Targets(Field):
 
 
 @dataclass(frozen=True)
-class Points(Field):
+class ScoreField(Field):
     """A field for a constraint score: a number, INFINITY, or a node attribute that holds the score."""
 
     def problem(self, value: str) -> str:
@@ -78,7 +78,9 @@ def slot_field(config: Configuration, values: Values, slot: str) -> Field:
     """Return the form field for a sentence slot, with choices taken from the configuration."""
     part, _, name = slot.rpartition(".")
     about, kind, choices = _MAKERS[name](config, values, part)
-    make = {"resources": Targets if values["keyword"] == "location" else Field, "points": Points}.get(name, Field)
+    make = {"resources": ResourceTargetsField if values["keyword"] == "location" else Field, "points": ScoreField}.get(
+        name, Field
+    )
     return make(
         name,
         about,
@@ -107,7 +109,7 @@ def _relation(config: Configuration, values: Values, part: str) -> tuple[str, st
     return "the type of constraint", "choice", offered.items()
 
 
-def _points(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
+def _score_slot(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     tied = values["keyword"] == "colocation"
     whole = "always" if tied else "above all other preferences"
     numbers = [(INFINITY, whole), ("1000", "a strong preference"), ("100", "a preference"), ("10", "a weak preference")]
@@ -130,7 +132,7 @@ def _stickiness(config: Configuration, name: str) -> str:
     return score_text(total) if members else usual or "0"
 
 
-def _where(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
+def _location_slot(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     if values.get(key(part, "relation")) == BY_RULE:
         rules = config.configuration.iterfind(".//rule[@id]")
         return "the id of a rule defined elsewhere", "node", [(e.get("id", ""), "") for e in rules]
@@ -189,7 +191,7 @@ def _action(config: Configuration, values: Values, part: str) -> tuple[str, str,
     return "the action that is ordered", "choice", [("", said[usual]), *said.items()]
 
 
-def _how(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
+def _set_mode_slot(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     said = phrases.HOW_STARTED if values["keyword"] == "order" else phrases.HOW_TOGETHER
     return "how the resources in this set relate", "choice", said.items()
 
@@ -234,8 +236,8 @@ def _pairs(config: Configuration) -> Iterator[tuple[str, str]]:
 _MAKERS: Mapping[str, Callable[[Configuration, Values, str], tuple[str, str, Pairs]]] = {
     "resources": _resources,
     "relation": _relation,
-    "points": _points,
-    "where": _where,
+    "points": _score_slot,
+    "where": _location_slot,
     "role": _role,
     "only-role": _role,
     "resource-discovery": _discovery,
@@ -244,7 +246,7 @@ _MAKERS: Mapping[str, Callable[[Configuration, Values, str], tuple[str, str, Pai
     "test": _test,
     "value": _value,
     "action": _action,
-    "how": _how,
+    "how": _set_mode_slot,
     "kind": _kind,
     "symmetrical": _symmetrical,
     "node-attribute": _node_attribute,

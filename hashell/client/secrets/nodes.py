@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from lxml import etree
 
-from hashell.client.hosts import Host, own_cluster, this_machine
+from hashell.client.hosts import Host, local_hostname, read_local_conf
 from hashell.client.source import embedded_nodes
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
@@ -35,7 +35,7 @@ class Nodes:
         if settings.embedded:
             found = embedded_nodes(settings.state_dir.parent.parent)
             return cls(settings, {node.name: Host(node.name, node, local=True) for node in found}, remotes)
-        conf = own_cluster(settings)
+        conf = read_local_conf(settings)
         listed, voters = (conf.names(), conf.voters()) if conf is not None else ([], [])
         names = cib.member_names()
         # corosync.conf may list a node by its address alone, which must not count as a second node.
@@ -59,7 +59,7 @@ class Nodes:
 
 
 def _make_host(name: str, settings: NodeSettings) -> Host:
-    return Host(name, settings, local=name in (this_machine(), socket.gethostname()), seconds=_TIMEOUT)
+    return Host(name, settings, local=name in (local_hostname(), socket.gethostname()), seconds=_TIMEOUT)
 
 
 def _is_address(name: str) -> bool:

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import at_once
+from hashell.client.hosts import map_hosts
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.model.cibsecrets import Secret, find_ban, required_secrets
@@ -34,7 +34,7 @@ class Update:
         """Write the files on all nodes, then change the CIB by calling `commit`. Raises HashellError."""
         hosts = {node: self._before.hosts[node] for node in self.changes}
         by_host = {host.name: self.changes[node] for node, host in hosts.items()}
-        at_once(hosts.values(), lambda host: write_copies(host, by_host[host.name]))
+        map_hosts(hosts.values(), lambda host: write_copies(host, by_host[host.name]))
         self._commit_started = True
         commit()
 

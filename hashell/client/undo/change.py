@@ -16,8 +16,16 @@ from hashell.grammar.tree import RESOURCES
 from hashell.lightclass import dataclass, replace
 from hashell.model.clusteroptions import SET_BY_CLUSTER
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import shown
-from hashell.model.threeway import Clash, children_by_key, divisible, is_set, merge, owner_of, same
+from hashell.model.secrets import redact_pair_value
+from hashell.model.threeway import (
+    MergeConflict,
+    are_elements_equal,
+    children_by_key,
+    is_divisible,
+    is_set,
+    merge,
+    owner_of,
+)
 from hashell.model.version import CibVersion
 
 Element = etree._Element
@@ -46,7 +54,7 @@ class Change:
 
     @property
     def is_empty(self) -> bool:
-        return same(self.before, self.after)
+        return are_elements_equal(self.before, self.after)
 
     def is_of(self, cib: Element) -> bool:
         """Return whether this change can belong to a CIB's past. A recreated CIB has a lower version."""
@@ -57,24 +65,26 @@ class Change:
         manually.
         """
         try:
-            without = put_back([self], cib)
+            without = revert_changes([self], cib)
         except HashellError:  # a conflict, which a rollback must report
             return True
-        return not same(without.find("configuration"), cib.find("configuration"))
+        return not are_elements_equal(without.find("configuration"), cib.find("configuration"))
 
     def words(self) -> str:
         """Summarize the change, resources first: `web target-role=Stopped, new cache`."""
         parts = sorted(_differences(self.before.find("configuration"), self.after.find("configuration")), key=_rank)
         sides = _resources(self.before), _resources(self.after)
-        told = list(dict.fromkeys(text for part in parts for text in _told(*part, *sides))) or ["the schema"]
+        told = list(dict.fromkeys(text for part in parts for text in _describe_difference(*part, *sides))) or [
+            "the schema"
+        ]
         more = f", {len(told) - _NAMED} more" if len(told) > _NAMED else ""
         return ", ".join(told[:_NAMED]) + more
 
-    def words_back(self) -> str:
+    def describe_reversal(self) -> str:
         """Summarize the reversal of the change: `web target-role unset, cache deleted`."""
         return replace(self, before=self.after, after=self.before).words()
 
-    def stranger(self, person: str) -> str:
+    def other_author(self, person: str) -> str:
         """Return the author if known and different from `person`, else ""."""
         return self.who if self.who != person else ""
 
@@ -88,17 +98,17 @@ def change_between(
     old: Element, new: Element, ident: str, when: float, command: str, takes_back: tuple[str, ...] = ()
 ) -> Change:
     """Return the change from one CIB to another."""
-    before, after = pruned(old, new)
+    before, after = prune_unchanged(old, new)
     return Change(ident, when, command, CibVersion.of(old), before, after, takes_back)
 
 
-def put_back(changes: Iterable[Change], current: Element) -> Element:
+def revert_changes(changes: Iterable[Change], current: Element) -> Element:
     """Return `current` with these changes (newest first) reverted, preserving later changes.
 
     Raises HashellError with ChangedSince if a later change conflicts.
     """
     root = current
-    clashes: list[Clash] = []
+    clashes: list[MergeConflict] = []
     for change in changes:
         merged = merge(change.after, change.before, root)
         root = merged.root
@@ -108,7 +118,7 @@ def put_back(changes: Iterable[Change], current: Element) -> Element:
     return root
 
 
-def standing(changes: Iterable[Change]) -> list[Change]:
+def effective_changes(changes: Iterable[Change]) -> list[Change]:
     """Return the changes (newest first) that are still in effect, omitting rollbacks and the changes they reverted."""
     undone: set[str] = set()
     found = []
@@ -124,7 +134,7 @@ def standing(changes: Iterable[Change]) -> list[Change]:
 # -- pruning -----------------------------------------------------------------------------------------------------
 
 
-def pruned(old: Element, new: Element) -> tuple[Element, Element]:
+def prune_unchanged(old: Element, new: Element) -> tuple[Element, Element]:
     """Return copies of two CIBs without status, with all unchanged elements reduced to stubs."""
     before, after = etree.Element("cib"), etree.Element("cib")
     for cib, result in ((old, before), (new, after)):
@@ -132,13 +142,13 @@ def pruned(old: Element, new: Element) -> tuple[Element, Element]:
             result.set("validate-with", schema)
     sides = [cib.find("configuration") for cib in (old, new)]
     one, other = (etree.Element("configuration") if side is None else side for side in sides)
-    for result, side in zip((before, after), _pruned(one, other), strict=True):
+    for result, side in zip((before, after), _prune_pair(one, other), strict=True):
         result.append(side)
-    _leave_to_cluster(before, after)
+    _remove_cluster_options(before, after)
     return before, after
 
 
-def _leave_to_cluster(before: Element, after: Element) -> None:
+def _remove_cluster_options(before: Element, after: Element) -> None:
     """Remove the options that the cluster sets itself, because they are not part of a user's change."""
     known = [{one.get("id") for one in side.iterfind(_OPTIONS)} for side in (after, before)]
     for side, others in zip((before, after), known, strict=True):
@@ -151,14 +161,14 @@ def _leave_to_cluster(before: Element, after: Element) -> None:
                 above.remove(options)
 
 
-def _pruned(old: Element, new: Element) -> tuple[Element, Element]:
-    if same(old, new):
+def _prune_pair(old: Element, new: Element) -> tuple[Element, Element]:
+    if are_elements_equal(old, new):
         return _stub(old), _stub(new)
-    if not divisible(old) or not divisible(new):
+    if not is_divisible(old) or not is_divisible(new):
         return copy.deepcopy(old), copy.deepcopy(new)
     result = etree.Element(old.tag, _attributes(old)), etree.Element(new.tag, _attributes(new))
     ours, theirs = children_by_key(old), children_by_key(new)
-    parts = {key: _pruned(ours[key], theirs[key]) for key in ours if key in theirs}
+    parts = {key: _prune_pair(ours[key], theirs[key]) for key in ours if key in theirs}
     for index, (side, children) in enumerate(((result[0], ours), (result[1], theirs))):
         for key, child in children.items():
             side.append(parts[key][index] if key in parts else copy.deepcopy(child))
@@ -184,10 +194,10 @@ def _attributes(element: Element) -> dict[str, str]:
 def _differences(old: Element | None, new: Element | None) -> Iterator[tuple[Element | None, Element | None]]:
     """Yield the (old, new) pairs of elements that differ, with None for a missing side."""
     present = new if new is not None else old
-    if present is None or same(old, new):
+    if present is None or are_elements_equal(old, new):
         return
     if old is None or new is None:
-        parts = list(present) if present.get("id") is None or _is_of_pairs(present) else []
+        parts = list(present) if present.get("id") is None or _is_nvpair_set(present) else []
         for part in parts:
             yield from _differences(None if old is None else part, None if new is None else part)
         if not parts:
@@ -195,7 +205,7 @@ def _differences(old: Element | None, new: Element | None) -> Iterator[tuple[Ele
         return
     ours, theirs = children_by_key(old), children_by_key(new)
     if (
-        not (divisible(new) or (_is_of_pairs(new) and _is_of_pairs(old)))
+        not (is_divisible(new) or (_is_nvpair_set(new) and _is_nvpair_set(old)))
         or _attributes(old) != _attributes(new)
         or (list(ours) != list(theirs) and set(ours) == set(theirs))
     ):
@@ -212,7 +222,7 @@ def _rank(part: tuple[Element | None, Element | None]) -> int:
     return next((rank for rank, name in enumerate(_SECTIONS) if name in sections), len(_SECTIONS))
 
 
-def _is_of_pairs(element: Element) -> bool:
+def _is_nvpair_set(element: Element) -> bool:
     """Return whether an element is a set of nvpairs that can be described individually."""
     return is_set(element) or (len(element) > 0 and all(part.tag == "nvpair" for part in element))
 
@@ -221,7 +231,7 @@ def _resources(side: Element) -> dict[str, Element]:
     return {each.get("id", ""): each for each in side.iterfind("configuration/resources//*")}
 
 
-def _told(
+def _describe_difference(
     old: Element | None, new: Element | None, before: Mapping[str, Element], after: Mapping[str, Element]
 ) -> Iterator[str]:
     """Yield phrases that describe one difference.
@@ -232,7 +242,7 @@ def _told(
     assert present is not None
     owner = owner_of(present)
     if present.tag == "nvpair":
-        yield _told_pair(present, owner, is_gone=new is None)
+        yield _describe_nvpair(present, owner, is_gone=new is None)
     elif owner not in (present.get("id"), present.get("uname")) or (old is not None and new is not None):
         yield f"{owner} changed"
     elif owner not in before or owner not in after:
@@ -247,10 +257,10 @@ def _told(
     for part in new.iter() if old is None and new is not None else ():
         if part.tag in RESOURCES and (known := before.get(part.get("id", ""))) is not None:
             for each in _differences(known, part):
-                yield from _told(*each, before, after)
+                yield from _describe_difference(*each, before, after)
 
 
-def _told_pair(pair: Element, owner: str, *, is_gone: bool) -> str:
+def _describe_nvpair(pair: Element, owner: str, *, is_gone: bool) -> str:
     section = pair.getparent()
     while section is not None and (above := section.getparent()) is not None and above.tag != "configuration":
         section = above
@@ -260,4 +270,4 @@ def _told_pair(pair: Element, owner: str, *, is_gone: bool) -> str:
         if section is not None and section.tag == "crm_config"
         else (f"{section.tag} " if defaults and section is not None else f"{owner} ")
     )
-    return f"{subject}{pair.get('name')}" + (" unset" if is_gone else f"={shown(pair)}")
+    return f"{subject}{pair.get('name')}" + (" unset" if is_gone else f"={redact_pair_value(pair)}")

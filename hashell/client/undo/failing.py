@@ -8,12 +8,12 @@ from lxml import etree
 
 from hashell.model.ids import base_name
 from hashell.model.operation.history import is_failure, was_active
-from hashell.model.threeway import same
+from hashell.model.threeway import are_elements_equal
 
 Element = etree._Element
 
 
-def failing(old: Element, new: Element, status: Element) -> tuple[str, ...]:
+def find_prior_failures(old: Element, new: Element, status: Element) -> tuple[str, ...]:
     """Return "resource: reason" for each resource that the change modifies and that was down after a failure.
 
     status: the CIB at the time of the change.
@@ -26,12 +26,14 @@ def failing(old: Element, new: Element, status: Element) -> tuple[str, ...]:
             running.add(name)
         for entry in filter(is_failure, history.iterchildren("lrm_rsc_op")):
             reasons.setdefault(name, entry.get("exit-reason") or f"its {entry.get('operation')} failed")
-    return tuple(f"{name}: {reasons[name]}" for name in _touched(old, new) if name in reasons and name not in running)
+    return tuple(
+        f"{name}: {reasons[name]}" for name in _changed_primitives(old, new) if name in reasons and name not in running
+    )
 
 
-def _touched(old: Element, new: Element) -> Iterator[str]:
+def _changed_primitives(old: Element, new: Element) -> Iterator[str]:
     """Yield the primitives of `old` whose top-level resource is changed or deleted in `new`."""
     later = {each.get("id"): each for each in new.iterfind("configuration/resources/*")}
     for each in old.iterfind("configuration/resources/*"):
-        if each.get("id") not in later or not same(each, later[each.get("id")]):
+        if each.get("id") not in later or not are_elements_equal(each, later[each.get("id")]):
             yield from (inside.get("id") or "" for inside in each.iter("primitive"))

@@ -20,25 +20,25 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.client.login import person
+from hashell.client.login import describe_user
 from hashell.client.source import FileSource, Source
 from hashell.client.undo.change import Change, change_between, is_past
 from hashell.lightclass import replace
 from hashell.model.threeway import merge
 from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse, representable
+from hashell.model.xmltext import compact, parse, replace_invalid_xml
 
 Element = etree._Element
 #: How many changes are kept, how many bytes they may take, and for how many clusters and files.
 CHANGES, BYTES, FILES = 50, 4 << 20, 40
 # Seconds to wait for the lock. A hung writer must not block a command whose change is already committed.
-PATIENCE = 10.0
+LOCK_TIMEOUT = 10.0
 _BEGINNING, _END = "<change ", "\n</changes>\n"
 # The equivalent of `Record.forget` as a shell command, for root on another host.
 FORGET = 'test -O "$HOME" || HOME=~root; rm -f -- "${XDG_STATE_HOME:-$HOME/.local/state}/hashell/changes/cluster.xml"'
 
 
-def record_folder(environ: Mapping[str, str]) -> Path:
+def record_directory(environ: Mapping[str, str]) -> Path:
     """Return `$XDG_STATE_HOME/hashell/changes`. If HOME belongs to another user, as under sudo, use the real home."""
     if state := environ.get("XDG_STATE_HOME"):
         return Path(state) / "hashell" / "changes"
@@ -65,7 +65,7 @@ class Record:
 
     def __init__(self, source: Source, environ: Mapping[str, str] | None = None) -> None:
         self._environ = os.environ if environ is None else environ
-        self.path = record_folder(self._environ) / record_name(source)
+        self.path = record_directory(self._environ) / record_name(source)
         self.problem = ""  # why the last change could not be recorded
         self.has_noted = False  # the last change was recorded and can be reverted; false if it was empty
         self._began: tuple[Change, Element, Element] | None = None
@@ -101,14 +101,14 @@ class Record:
                 ident, before, after = earlier[0].ident, earlier[1], merged.root
                 failed = earlier[0].failed
         change = change_between(before, after, ident, time.time(), command, takes_back)
-        change = replace(change, who=person(self._environ), failed=failed)
+        change = replace(change, who=describe_user(self._environ), failed=failed)
         if change.is_empty and earlier is None:
             return
         self._began = change, before, after
         try:
             with self._locked():
-                kept = [text for text in self._texts() if _still_counts(text, ident, old)]
-                self._write([*([] if change.is_empty else [compact(element_of(change))]), *kept])
+                kept = [text for text in self._texts() if _should_keep(text, ident, old)]
+                self._write([*([] if change.is_empty else [compact(change_to_xml(change))]), *kept])
             self.has_noted = not change.is_empty
         except OSError as error:
             self.problem = f"{self.path}: {error.strerror or error}"
@@ -116,7 +116,7 @@ class Record:
     def rewrite(self, edit: Callable[[Change], Change | None]) -> None:
         """Replace each change by the result of `edit`, or discard it for None. Raises OSError."""
         with self._locked():
-            self._write([compact(element_of(change)) for change in map(edit, self._read()) if change is not None])
+            self._write([compact(change_to_xml(change)) for change in map(edit, self._read()) if change is not None])
 
     # -- the file ------------------------------------------------------------------------------------------
 
@@ -129,8 +129,8 @@ class Record:
         try:
             _check_owner(os.fstat(handle))
             os.fchmod(handle, 0o700)
-            deadline = time.monotonic() + PATIENCE
-            while not _taken(handle):
+            deadline = time.monotonic() + LOCK_TIMEOUT
+            while not _try_lock(handle):
                 if time.monotonic() > deadline:
                     raise TimeoutError(None, "another process holds the lock")
                 time.sleep(0.02)
@@ -143,13 +143,13 @@ class Record:
         found = []
         for text in self._texts():
             with contextlib.suppress(etree.XMLSyntaxError, ValueError, IndexError):
-                found.append(change_of(parse(text)))
+                found.append(change_from_xml(parse(text)))
         return found
 
     def _texts(self) -> list[str]:
         """Return the XML text of each change, unparsed because it may take megabytes. Each starts on a new line."""
         try:
-            text = read_own(self.path).decode(errors="replace")
+            text = read_owned_file(self.path).decode(errors="replace")
         except FileNotFoundError:
             return []
         return [_BEGINNING + rest for rest in text.removesuffix(_END).split(f"\n{_BEGINNING}")[1:]]
@@ -163,7 +163,7 @@ class Record:
             path.unlink(missing_ok=True)
 
 
-def _taken(handle: int) -> bool:
+def _try_lock(handle: int) -> bool:
     """Try to take the lock without blocking, and return whether that succeeded."""
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -172,7 +172,7 @@ def _taken(handle: int) -> bool:
     return True
 
 
-def read_own(path: Path) -> bytes:
+def read_owned_file(path: Path) -> bytes:
     """Read a file, which must belong to the current user. Raises OSError."""
     _check_owner(os.lstat(path))
     return path.read_bytes()
@@ -183,24 +183,24 @@ def _check_owner(state: os.stat_result) -> None:
         raise PermissionError(None, "it belongs to another user")
 
 
-def element_of(change: Change) -> Element:
+def change_to_xml(change: Change) -> Element:
     """Serialize a change as an XML element."""
     element = etree.Element(
         "change",
         ident=change.ident,
         when=f"{change.when:.3f}",
         version=str(change.version),
-        command=representable(change.command),
+        command=replace_invalid_xml(change.command),
         takes_back=" ".join(change.takes_back),
-        who=representable(change.who),
-        failed=representable("\n".join(change.failed)),
+        who=replace_invalid_xml(change.who),
+        failed=replace_invalid_xml("\n".join(change.failed)),
     )
     for side in (change.before, change.after):
         element.append(side)
     return element
 
 
-def _still_counts(text: str, ident: str, cib: Element) -> bool:
+def _should_keep(text: str, ident: str, cib: Element) -> bool:
     """Return whether a serialized change belongs to this CIB and is not `ident`, parsing only its start tag."""
     try:
         head = parse(text[: text.index(">")].removesuffix("/") + "/>")
@@ -213,7 +213,7 @@ def _version_of(element: Element) -> CibVersion:
     return CibVersion(*(int(part) for part in element.get("version", "").split(".")[:3]))
 
 
-def change_of(element: Element) -> Change:
+def change_from_xml(element: Element) -> Change:
     """Deserialize a change. Raises ValueError or IndexError if the element is malformed."""
     version = _version_of(element)
     before, after = element[0], element[1]

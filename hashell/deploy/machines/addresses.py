@@ -23,14 +23,14 @@ _COMPLETE = 2
 _ADDRESS = re.compile(r"\binet6? (\S+/\d+)")  # matches the output of `ip -o addr`
 
 
-def check_free(address: str, nodes: Mapping[str, str]) -> None:
+def check_address_free(address: str, nodes: Mapping[str, str]) -> None:
     """Raise HashellError if the administration IP (-A) is in use or not on a local network.
 
     Its current holder would lose it when the cluster stops. `nodes` maps the future nodes to their addresses.
     """
     other = "choose an unused address in the same network: -A ADDRESS"
     holder = next((name for name, own in nodes.items() if own == address), "")
-    if holder or is_own(address):
+    if holder or is_local_address(address):
         raise failed(f"-A {address} is already assigned to {holder or 'this host'}", other, reason="address-in-use")
     networks = _networks()
     if networks and ":" not in address and not any(ip_address(address) in network for network in networks):
@@ -43,7 +43,7 @@ def check_free(address: str, nodes: Mapping[str, str]) -> None:
         raise failed(f"-A {address} is in use: another host answers at that address", other, reason="address-in-use")
 
 
-def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
+def find_local_address(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
     """Resolve an interface name or address to a local address; by default, the source address for `towards`.
 
     ipv6: use the IPv6 address of the interface or of the default route.
@@ -112,7 +112,7 @@ def _ipv6_address(name: str) -> str:
     )
 
 
-def beside_of(own: str, host: Host) -> str:
+def address_in_same_subnet(own: str, host: Host) -> str:
     """Return the address of `host` in the subnet of the local address `own`, or ""."""
     command = "PATH=$PATH:/usr/sbin:/sbin ip -o addr show to {}"
     network = _ADDRESS.search(this_host(host.settings).run(command.format(own)).stdout.decode())
@@ -122,7 +122,7 @@ def beside_of(own: str, host: Host) -> str:
     return found[1].partition("/")[0] if found is not None else ""
 
 
-def resolved(name: str) -> str:
+def resolve_address(name: str) -> str:
     """Resolve a host name to its first address, or return ""."""
     try:
         return str(socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)[0][4][0])
@@ -130,7 +130,7 @@ def resolved(name: str) -> str:
         return ""
 
 
-def is_own(address: str) -> bool:
+def is_local_address(address: str) -> bool:
     """Return whether `address` is assigned to this host."""
     try:
         family, kind, _, _, there = socket.getaddrinfo(address, 0, type=socket.SOCK_DGRAM)[0]
@@ -141,12 +141,12 @@ def is_own(address: str) -> bool:
     return True
 
 
-def is_reached(address: str, own: str = "") -> bool:
+def is_reachable(address: str, own: str = "") -> bool:
     """Return whether `address` accepts or refuses an ssh connection from the source address `own`."""
     return _connect(address, _SSH, own) in (0, errno.ECONNREFUSED)
 
 
-def is_served(address: str, port: int) -> bool:
+def is_port_open(address: str, port: int) -> bool:
     """Return whether a TCP port accepts connections."""
     return _connect(address, port) == 0
 
@@ -174,14 +174,14 @@ def _check_own(address: str) -> None:
             "an address or an interface of this machine: -i 192.0.2.1",
             reason="invalid-address",
         ) from None
-    if not is_own(address):
+    if not is_local_address(address):
         raise failed(f"{address} is not an address of this machine", "`ip addr` lists them", reason="wrong-network")
 
 
 def is_used(address: str) -> bool:
     """Return whether any host answers TCP, ARP or ping at `address`."""
     known = _neighbours()
-    if is_reached(address) or (address in _neighbours() and address not in known):
+    if is_reachable(address) or (address in _neighbours() and address not in known):
         return True
     ping = shutil.which("ping")
     return (

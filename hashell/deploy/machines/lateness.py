@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from hashell.client.hosts import Host, at_once
+from hashell.client.hosts import Host, map_hosts
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.timing import CALM, SAFE
+from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS
 
-ENOUGH = CALM // 12  #: milliseconds
+MAX_LATENCY_MS = FAST_TOKEN_MS // 12  #: milliseconds
 SECONDS = 5
 # Sleeps like the membership daemon, at its priority. Prints the maximum delays (ms) of the two worst seconds, longest
 # first, and whether the host is a virtual machine.
@@ -41,7 +41,7 @@ print(round(first * 1000), round(again * 1000), int(" hypervisor" in open("/proc
 
 
 @dataclass(frozen=True, slots=True)
-class Watched:
+class HostLatency:
     """A host's scheduling latency. `late` is the longest recurring delay in ms, or -1 if the measurement failed."""
 
     name: str
@@ -50,32 +50,35 @@ class Watched:
     once: int = 0  # the longest delay, which may be an outlier
 
 
-def watch(hosts: Iterable[Host]) -> list[Watched]:
+def measure_latency(hosts: Iterable[Host]) -> list[HostLatency]:
     """Measure the scheduling latency of all hosts in parallel."""
-    return at_once(hosts, _watch)
+    return map_hosts(hosts, _measure_host)
 
 
-def _watch(host: Host) -> Watched:
+def _measure_host(host: Host) -> HostLatency:
     try:
         once, late, virtual = host.run("python3 -", _WATCH).stdout.split()
-        return Watched(host.name, int(late), virtual == b"1", int(once))
+        return HostLatency(host.name, int(late), virtual == b"1", int(once))
     except (HashellError, ValueError):
-        return Watched(host.name, -1)
+        return HostLatency(host.name, -1)
 
 
-def token_for(machines: Sequence[Watched]) -> tuple[int, str]:
+def choose_token_timeout(machines: Sequence[HostLatency]) -> tuple[int, str]:
     """Return the token timeout in milliseconds for these hosts, and a message that explains the choice."""
     unknown = [machine.name for machine in machines if machine.late < 0]
     worst = max(machines, key=lambda machine: machine.late)
     if unknown:
-        return SAFE, f"token timeout {SAFE} ms: cannot measure scheduling latency on {', '.join(unknown)}"
-    if worst.late > ENOUGH:
+        return (
+            SAFE_TOKEN_MS,
+            f"token timeout {SAFE_TOKEN_MS} ms: cannot measure scheduling latency on {', '.join(unknown)}",
+        )
+    if worst.late > MAX_LATENCY_MS:
         often = f"repeatedly, by up to {worst.late} ms"
-        return SAFE, f"token timeout {SAFE} ms: {worst.name} delayed a real-time process {often}"
+        return SAFE_TOKEN_MS, f"token timeout {SAFE_TOKEN_MS} ms: {worst.name} delayed a real-time process {often}"
     virtual = any(machine.virtual for machine in machines)
-    advice = f"; if the virtual machines are live-migrated: corosync set totem.token {SAFE}" if virtual else ""
+    advice = f"; if the virtual machines are live-migrated: corosync set totem.token {SAFE_TOKEN_MS}" if virtual else ""
     single = max(machines, key=lambda machine: machine.once)
-    if single.once > ENOUGH:
+    if single.once > MAX_LATENCY_MS:
         advice = f", except for one delay of {single.once} ms on {single.name}: run `corosync tune` in an hour{advice}"
     seen = f"scheduling latency over {SECONDS} s was at most {worst.late} ms"
-    return CALM, f"token timeout {CALM} ms: {seen}{advice}"
+    return FAST_TOKEN_MS, f"token timeout {FAST_TOKEN_MS} ms: {seen}{advice}"

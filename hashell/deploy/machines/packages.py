@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, at_once, last_line, this_host
-from hashell.deploy.events import Tell, mark_changed, note
+from hashell.client.hosts import Host, last_line, map_hosts, this_host
+from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.lightclass import dataclass, replace
 from hashell.model.release import VERSION
 
@@ -54,25 +54,27 @@ def repository() -> Repository:
             reason="installation-failed",
         )
     path = Path(entry.rpartition(":")[0])
-    text = _naming(path.read_text(), uri.partition(":")[2].strip("/"), stanzas=path.suffix == ".sources")
+    text = _matching_entries(path.read_text(), uri.partition(":")[2].strip("/"), stanzas=path.suffix == ".sources")
     key = _KEY.search(text)
     folder = Path("/" + uri.partition(":")[2].strip("/")) if uri.startswith("file:") else None
     codename = host.run(_CODENAME).stdout.decode().strip()
     return Repository(text, path.suffix, codename, folder, Path(key[1]) if key is not None else None)
 
 
-def _naming(text: str, place: str, *, stanzas: bool) -> str:
+def _matching_entries(text: str, place: str, *, stanzas: bool) -> str:
     """Return only the entries of an apt sources file that refer to `place`."""
     parts = re.split(r"\n\s*\n", text) if stanzas else text.splitlines()
     return "\n\n".join(part.strip() for part in parts if place in part) + "\n"
 
 
-def install_missing(tell: Tell, hosts: Sequence[Host], program: str) -> None:
+def install_missing(tell: ProgressCallback, hosts: Sequence[Host], program: str) -> None:
     """Install this host's version of `program` on the hosts that lack it. Raises HashellError.
 
     `program` is also the package name.
     """
-    lacking = [host for host, there in zip(hosts, at_once(hosts, lambda host: _has(host, program))) if not there]
+    lacking = [
+        host for host, there in zip(hosts, map_hosts(hosts, lambda host: _has_program(host, program))) if not there
+    ]
     if not lacking:
         return
     place = repository()
@@ -84,10 +86,10 @@ def install_missing(tell: Tell, hosts: Sequence[Host], program: str) -> None:
         note(tell, f"{host.name}: {program} is installed")
         mark_changed(tell)
 
-    at_once(lacking, install)
+    map_hosts(lacking, install)
 
 
-def renew(tell: Tell, host: Host) -> None:
+def upgrade_packages(tell: ProgressCallback, host: Host) -> None:
     """Upgrade the packages on `host` to this host's version, which restarts its node. Raises HashellError."""
     program = host.run(_INSTALLED).stdout.decode().strip()
     if not program:
@@ -101,19 +103,19 @@ def renew(tell: Tell, host: Host) -> None:
     mark_changed(tell)
 
 
-def _has(host: Host, program: str) -> bool:
+def _has_program(host: Host, program: str) -> bool:
     beside = host.local and Path(sys.executable).with_name(program).exists()
     return beside or host.run(f"command -v {program} >/dev/null").returncode == 0
 
 
 def _install(host: Host, place: Repository, program: str) -> None:
     if not host.local:
-        _bring(host, place)
+        _add_repository(host, place)
     wanted = " ".join(f"{name}='{VERSION}-*'" for name in dict.fromkeys(("hashell", program)))
-    _must(host, f"apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q {wanted}")
+    _run_checked(host, f"apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q {wanted}")
 
 
-def _bring(host: Host, place: Repository) -> None:
+def _add_repository(host: Host, place: Repository) -> None:
     """Add the repository to the apt sources of another host. Raises HashellError."""
     codename = host.run(_CODENAME).stdout.decode().strip()
     entry = place.entry.replace(place.debian, codename) if place.debian else place.entry
@@ -123,17 +125,17 @@ def _bring(host: Host, place: Repository) -> None:
     if place.folder is not None:
         target = shlex.quote(str(place.folder))
         # User IDs may differ between the hosts.
-        _must(host, f"mkdir -p {target} && tar --no-same-owner -xC {target}", _packed(place.folder))
+        _run_checked(host, f"mkdir -p {target} && tar --no-same-owner -xC {target}", _tar_directory(place.folder))
 
 
-def _packed(folder: Path) -> bytes:
+def _tar_directory(folder: Path) -> bytes:
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w") as archive:
         archive.add(folder, ".")
     return data.getvalue()
 
 
-def _must(host: Host, command: str, data: bytes | None = None) -> None:
+def _run_checked(host: Host, command: str, data: bytes | None = None) -> None:
     """Run an installation command. Raises HashellError with its last output line if it fails."""
     result = host.run(f"{{ {command}; }} 2>&1", data)
     if result.returncode:

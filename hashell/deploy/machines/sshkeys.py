@@ -12,18 +12,18 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, this_host, this_machine
-from hashell.deploy.events import Tell, mark_changed, note, warn
+from hashell.client.hosts import Host, last_line, local_hostname, this_host
+from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
 # Trust a host key on first use, but reject a changed one.
-_FIRST = ("-o", "StrictHostKeyChecking=accept-new")
+_ACCEPT_NEW = ("-o", "StrictHostKeyChecking=accept-new")
 _CONNECT = ("-o", "BatchMode=yes", "-o", "ConnectTimeout=10")
 _UNREACHED = 255
 _MARK = "known"
 # Reads authorized keys, a line `known`, then known hosts, and adds them. Prints the host's own keys in that format.
-_MEET = """\
+_SYNC_KEYS = """\
 set -e
 umask 077
 home=$(getent passwd "$(id -u)" | cut -d: -f6)/.ssh
@@ -48,7 +48,7 @@ cat /etc/ssh/ssh_host_*_key.pub 2>/dev/null || true
 """
 
 
-def own_keys(tell: Tell, *, agent: bool = True) -> None:
+def ensure_local_key(tell: ProgressCallback, *, agent: bool = True) -> None:
     """Create a local ssh key for root if needed, and authorize it on this host. Raises HashellError.
 
     agent: also authorize the keys held by ssh-agent.
@@ -58,33 +58,33 @@ def own_keys(tell: Tell, *, agent: bool = True) -> None:
         listed = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True)
         held = listed.stdout.splitlines() if listed.returncode == 0 else []
     here = this_host()
-    keys, known = _meet(tell, here, held, [])
-    _meet(tell, here, keys, _named(here.name, known))
+    keys, known = _sync_keys(tell, here, held, [])
+    _sync_keys(tell, here, keys, _known_hosts_lines(here.name, known))
     agents = ", as are the keys in ssh-agent" * bool(held)
     note(tell, f"{here.name}: root's ssh key is authorized{agents}")
 
 
-def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
+def ensure_login(tell: ProgressCallback, host: Host, *, terminal: bool) -> None:
     """Ensure that passwordless ssh to `host` works. Raises HashellError.
 
     terminal: ssh may prompt for the password once.
     """
-    reached = _try(host)
+    reached = _try_login(host)
     if reached.returncode != _UNREACHED:
         return
     if b"ermission denied" in reached.stderr and terminal:
-        own_keys(tell)
-        if subprocess.run(["ssh-copy-id", *_FIRST, "--", host.login]).returncode == 0:
+        ensure_local_key(tell)
+        if subprocess.run(["ssh-copy-id", *_ACCEPT_NEW, "--", host.login]).returncode == 0:
             mark_changed(tell)
             return
     raise failed(
         f"{host.name} cannot be reached: {last_line(reached.stderr, 'no answer')}",
-        f"check that this works without a password: ssh {host.login} true; {_way_in(host.login)}",
+        f"check that this works without a password: ssh {host.login} true; {_login_hint(host.login)}",
         reason="host-unreachable",
     )
 
 
-def _way_in(name: str) -> str:
+def _login_hint(name: str) -> str:
     """Return a hint on setting up key-based login, mentioning ssh-keygen if the user has no key."""
     key = "" if any(Path("~/.ssh").expanduser().glob("id_*.pub")) else "create a key with ssh-keygen and "
     return f"{key}authorize your key with ssh-copy-id {name}"
@@ -92,18 +92,18 @@ def _way_in(name: str) -> str:
 
 def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
     """Return whether ssh fails from this host to any of `others`, or from `contact` to this host."""
-    if _run_through(contact, this_machine(), "true").returncode:
+    if _run_through(contact, local_hostname(), "true").returncode:
         return True
-    return any(_try(replace(host, user="")).returncode == _UNREACHED for host in others)
+    return any(_try_login(replace(host, user="")).returncode == _UNREACHED for host in others)
 
 
-def _try(host: Host) -> subprocess.CompletedProcess[bytes]:
+def _try_login(host: Host) -> subprocess.CompletedProcess[bytes]:
     return subprocess.run(
-        ["ssh", *_CONNECT, *_FIRST, "--", host.login, "true"], capture_output=True, stdin=subprocess.DEVNULL
+        ["ssh", *_CONNECT, *_ACCEPT_NEW, "--", host.login, "true"], capture_output=True, stdin=subprocess.DEVNULL
     )
 
 
-def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[Host] = ()) -> None:
+def exchange(tell: ProgressCallback, names: Sequence[str], through: Host, logins: Sequence[Host] = ()) -> None:
     """Exchange root's keys and the host keys between all hosts in `names`. Raises HashellError.
 
     through: a jump host for hosts that are not yet directly reachable.
@@ -111,22 +111,22 @@ def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[H
     logins: hosts given as USER@HOST; that user is needed until root can log in.
     """
     settings, users = through.settings, {host.name: host.user for host in (through, *logins)}
-    hosts = [Host(name, settings, local=name == this_machine(), user=users.get(name, "")) for name in names]
+    hosts = [Host(name, settings, local=name == local_hostname(), user=users.get(name, "")) for name in names]
     keys: list[str] = []
     known: list[str] = []
     for host in hosts:
-        theirs, machine = _meet(tell, host, [], [], through)
+        theirs, machine = _sync_keys(tell, host, [], [], through)
         keys += theirs
-        known += _named(host.name, machine)
+        known += _known_hosts_lines(host.name, machine)
     for host in hosts:
-        _meet(tell, host, keys, known, through)
+        _sync_keys(tell, host, keys, known, through)
     # Only incoming ssh is still untested; this host may not run an ssh server.
-    back = _run_through(through, this_machine(), "true")
+    back = _run_through(through, local_hostname(), "true")
     if back.returncode:
         warn(
             tell,
-            f"root cannot ssh from {through.name} to {this_machine()}: {last_line(back.stderr, 'no answer')}",
-            f"check that this works there without a password: ssh {this_machine()} true",
+            f"root cannot ssh from {through.name} to {local_hostname()}: {last_line(back.stderr, 'no answer')}",
+            f"check that this works there without a password: ssh {local_hostname()} true",
         )
     else:
         note(tell, f"passwordless root ssh works between {', '.join(names)}")
@@ -136,16 +136,16 @@ def _run_through(
     contact: Host, name: str, command: str, data: bytes | None = None
 ) -> subprocess.CompletedProcess[bytes]:
     """Run a command on host `name` via `contact`. The exit code is 1 if it fails or the host is unreachable."""
-    return contact.run(f"{shlex.join(['ssh', *_CONNECT, *_FIRST, '--', name, command])} || exit 1", data)
+    return contact.run(f"{shlex.join(['ssh', *_CONNECT, *_ACCEPT_NEW, '--', name, command])} || exit 1", data)
 
 
-def _named(name: str, keys: list[str]) -> list[str]:
+def _known_hosts_lines(name: str, keys: list[str]) -> list[str]:
     """Format a host's public keys as known_hosts lines."""
     return [f"{name} {' '.join(key.split()[:2])}" for key in keys]
 
 
-def _meet(
-    tell: Tell, host: Host, keys: list[str], known: list[str], through: Host | None = None
+def _sync_keys(
+    tell: ProgressCallback, host: Host, keys: list[str], known: list[str], through: Host | None = None
 ) -> tuple[list[str], list[str]]:
     """Add authorized keys and known hosts on `host`; return root's public keys and the host keys.
 
@@ -153,11 +153,11 @@ def _meet(
     """
     data = "".join(f"{line}\n" for line in [*keys, _MARK, *known]).encode()
     try:
-        result = host.run(_MEET, data)
+        result = host.run(_SYNC_KEYS, data)
     except HashellError:
         if through is None or through.name == host.name:
             raise
-        result = _run_through(through, host.name, _MEET, data)
+        result = _run_through(through, host.name, _SYNC_KEYS, data)
         if result.returncode:
             raise failed(
                 f"{host.name} cannot be reached directly or via {through.name}: "

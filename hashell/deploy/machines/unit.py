@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, mark_changed, note, warn
+from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
@@ -28,10 +28,10 @@ _ROTATION_PATH = Path("/etc/logrotate.d/hashell")
 _MANUAL = Path("/usr/local/share/man")
 _PAGES = _HERE.parents[1] / "man"
 # Services that get a drop-in, taken from the file `NAME-with-hashelld.conf`.
-_BESIDE = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "corosync.service",
+_DROP_IN_UNITS = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "corosync.service",
            "pacemaker": "pacemaker.service"}  # fmt: skip
 # Shell condition: systemd is running and hashelld.service is installed.
-_UNIT_THERE = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
+_UNIT_INSTALLED = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
 # Prints whether each cluster unit is enabled at boot.
 _BOOT_STATE = f"for one in {UNIT} pacemaker corosync; do systemctl is-enabled $one; done"
 _FIREWALL = (
@@ -39,7 +39,7 @@ _FIREWALL = (
     "firewall-cmd -q --permanent --add-service=high-availability && firewall-cmd -q --reload && echo open; fi"
 )
 # Starts the node, through systemd if the unit is installed.
-START = f"if {_UNIT_THERE}; then systemctl start {UNIT}; else hashelld; fi"
+START = f"if {_UNIT_INSTALLED}; then systemctl start {UNIT}; else hashelld; fi"
 #: Longer than a node takes to move its resources away.
 NODE_SECONDS = 240.0
 _MISSING = 127
@@ -47,10 +47,10 @@ _MISSING = 127
 
 def has_unit() -> bool:
     """Return whether systemd is running and hashelld.service is installed."""
-    return subprocess.run(["sh", "-c", _UNIT_THERE]).returncode == 0
+    return subprocess.run(["sh", "-c", _UNIT_INSTALLED]).returncode == 0
 
 
-def elsewhere(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
+def run_hashell_on(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
     """Run a hashell command on `host`. Raises HashellError if hashell is not installed there."""
     result = replace(host, seconds=NODE_SECONDS).run(f"hashell {words}")
     if result.returncode == _MISSING:
@@ -78,7 +78,7 @@ def write_unit(host: Host, unit: str, program: str) -> None:
 def _write_node_unit(host: Host) -> None:
     """Install hashelld.service, the drop-ins and the generator on `host`. Raises HashellError."""
     host.write(_UNIT_PATH, unit_text(_program(host)).encode())
-    for name, unit in _BESIDE.items():
+    for name, unit in _DROP_IN_UNITS.items():
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"
         host.write(place, (_HERE / f"{name}-with-hashelld.conf").read_bytes())
     _write_generator(host)
@@ -104,7 +104,7 @@ def _program(host: Host) -> str:
     return result.stdout.decode().strip()
 
 
-def prepare(tell: Tell, host: Host) -> None:
+def prepare(tell: ProgressCallback, host: Host) -> None:
     """Create the cluster user, systemd unit, man pages and log rotation where missing, and open the firewall.
 
     Raises HashellError.
@@ -123,7 +123,7 @@ def prepare(tell: Tell, host: Host) -> None:
             reason="program-failed",
         )
     made = result.stdout.decode().split("\n")[:-1]
-    if host.run(f"test -d /run/systemd/system && ! {{ {_UNIT_THERE}; }}").returncode == 0:
+    if host.run(f"test -d /run/systemd/system && ! {{ {_UNIT_INSTALLED}; }}").returncode == 0:
         _write_node_unit(host)
         reload = host.run("systemctl daemon-reload")
         if reload.returncode:
@@ -178,27 +178,27 @@ def open_firewall(host: Host) -> bool:
     return bool(result.stdout.strip())
 
 
-def enable_at_boot(tell: Tell, host: Host) -> None:
+def enable_at_boot(tell: ProgressCallback, host: Host) -> None:
     """Enable hashelld.service at boot, if it is installed. Raises HashellError.
 
     Debian's packages enable Pacemaker and Corosync, which would conflict with hashelld. Each is disabled unless the
     real daemon is running.
     """
     result = host.run(
-        f"if {_UNIT_THERE}; then systemctl enable --quiet {UNIT} || exit 1; "
+        f"if {_UNIT_INSTALLED}; then systemctl enable --quiet {UNIT} || exit 1; "
         "for one in pacemaker corosync; do "
         "if systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && { ! systemctl is-active --quiet $one || "
         f"systemctl show -p SyslogIdentifier $one | grep -q ={GENERATOR}; }}; then "
         "systemctl disable --quiet $one && echo $one; fi; done; fi"
     )
     if result.returncode:
-        raise _not_enabled(host, "enable", result.stderr)
+        raise _systemctl_error(host, "enable", result.stderr)
     others = result.stdout.decode().split()
     if others:
         note(tell, f"{host.name}: hashelld is started at boot instead of {' and '.join(others)}")
 
 
-def enable_running(tell: Tell, host: Host) -> None:
+def enable_running(tell: ProgressCallback, host: Host) -> None:
     """Enable a running node at boot. A failure is only a warning, so the node stays in its cluster."""
     try:
         enable_at_boot(tell, replace(host, seconds=NODE_SECONDS))
@@ -206,12 +206,12 @@ def enable_running(tell: Tell, host: Host) -> None:
         warn(tell, f"{error.diagnostics[0].text()}: the node runs, but is not started at boot", "cluster enable")
 
 
-def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
+def set_at_boot(tell: ProgressCallback, hosts: Sequence[Host], *, wanted: bool) -> None:
     """Enable or disable starting the cluster at boot on `hosts`. Raises HashellError."""
     verb = "enable" if wanted else "disable"
     for host in hosts:
         before = host.run(_BOOT_STATE).stdout
-        there = host.run(_UNIT_THERE).returncode == 0
+        there = host.run(_UNIT_INSTALLED).returncode == 0
         if not there and wanted:
             _write_node_unit(host)
         elif there and host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
@@ -219,7 +219,7 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
         if there or wanted:
             result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
             if result.returncode:
-                raise _not_enabled(host, verb, result.stderr)
+                raise _systemctl_error(host, verb, result.stderr)
         if wanted:
             enable_at_boot(tell, host)
         if host.run(_BOOT_STATE).stdout != before:
@@ -227,7 +227,7 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
         note(tell, f"{host.name}: the cluster is {'' if wanted else 'not '}started at boot")
 
 
-def _not_enabled(host: Host, verb: str, said: bytes) -> HashellError:
+def _systemctl_error(host: Host, verb: str, said: bytes) -> HashellError:
     return failed(
         f"{host.name}: systemctl {verb} {UNIT}: {last_line(said, 'no systemd')}",
         "this requires root and systemd",

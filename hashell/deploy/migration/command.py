@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.migration import stacks
 from hashell.deploy.migration.stacks import HASHELL, Stack
 from hashell.model.diagnostics import HashellError
@@ -21,7 +21,7 @@ _POLL_SECONDS = 2.0
 _BOOT = "/proc/sys/kernel/random/boot_id"
 
 
-class Command:
+class RunCommand:
     """A node operation that runs a shell command. Each host records the boot ID under which it succeeded."""
 
     def __init__(self, command: str, ident: str, *, reboot: bool) -> None:
@@ -30,26 +30,26 @@ class Command:
 
     def after(self, host: Host) -> Stack:
         """Return the stack that is enabled at boot. `survey.of_boot` ensured that it is the one that was running."""
-        return stacks.look(host).starting or HASHELL
+        return stacks.query_units(host).starting or HASHELL
 
     before = after
 
     def is_done(self, host: Host) -> bool:
-        ran, boot = self._ran(host)
-        return bool(ran) and not (self._reboot and ran == boot) and stacks.look(host).stack is not None
+        ran, boot = self._read_boot_ids(host)
+        return bool(ran) and not (self._reboot and ran == boot) and stacks.query_units(host).stack is not None
 
-    def prepare(self, host: Host, tell: Tell) -> None:
+    def prepare(self, host: Host, tell: ProgressCallback) -> None:
         """Do nothing; all work happens after the node has stopped."""
 
-    def do(self, host: Host, tell: Tell) -> None:
+    def do(self, host: Host, tell: ProgressCallback) -> None:
         stacks.stop(host)
         self._run(host, tell)
         stacks.start(host, self.after(host))
 
-    def _run(self, host: Host, tell: Tell) -> None:
-        ran, boot = self._ran(host)
+    def _run(self, host: Host, tell: ProgressCallback) -> None:
+        ran, boot = self._read_boot_ids(host)
         if not ran:
-            result = stacks.alone(host, self._command, _SECONDS)
+            result = stacks.run_serialized(host, self._command, _SECONDS)
             if result.returncode:
                 said = last_line(result.stderr or result.stdout)
                 raise failed(
@@ -57,7 +57,7 @@ class Command:
                     "run it manually on that host",
                     reason="program-failed",
                 )
-            self._note(host, boot)
+            self._record_success(host, boot)
             ran = boot
         if self._reboot and ran == boot:
             note(
@@ -71,19 +71,21 @@ class Command:
         """Start the node again. The command's effects cannot be rolled back."""
         stacks.start(host, self.before(host))
 
-    def _place(self, host: Host) -> str:
+    def _marker_path(self, host: Host) -> str:
         return shlex.quote(str(host.settings.state_dir / "migration" / f"ran-{self._ident}"))
 
-    def _ran(self, host: Host) -> tuple[str, str]:
+    def _read_boot_ids(self, host: Host) -> tuple[str, str]:
         """Return the boot ID under which the command succeeded ("" if it has not) and the current boot ID."""
         said = (
-            stacks.alone(host, f"cat {self._place(host)} 2>/dev/null || echo; cat {_BOOT}").stdout.decode().split("\n")
+            stacks.run_serialized(host, f"cat {self._marker_path(host)} 2>/dev/null || echo; cat {_BOOT}")
+            .stdout.decode()
+            .split("\n")
         )
         return said[0], said[1]
 
-    def _note(self, host: Host, boot: str) -> None:
-        place = self._place(host)
-        result = stacks.alone(host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}")
+    def _record_success(self, host: Host, boot: str) -> None:
+        place = self._marker_path(host)
+        result = stacks.run_serialized(host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}")
         if result.returncode:
             raise failed(f"{host.name}: {last_line(result.stderr)}", "free some space in /var", reason="cannot-write")
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell
+from hashell.deploy.events import ProgressCallback
 from hashell.deploy.machines.unit import prepare
 from hashell.deploy.migration import stacks
 from hashell.deploy.migration.stacks import HASHELL, Stack, other_than
 
 
-class Exchange:
+class SwitchStack:
     """A node operation that switches stacks. Both read the same corosync.conf, key and CIB, so nothing is converted."""
 
     def __init__(self, after: Stack) -> None:
@@ -23,13 +23,13 @@ class Exchange:
         return self._before
 
     def is_done(self, host: Host) -> bool:
-        return stacks.look(host).is_whole(self._after)
+        return stacks.query_units(host).runs_exclusively(self._after)
 
-    def prepare(self, host: Host, tell: Tell) -> None:
+    def prepare(self, host: Host, tell: ProgressCallback) -> None:
         if self._after is HASHELL:
             prepare(tell, host)
 
-    def do(self, host: Host, _tell: Tell) -> None:
+    def do(self, host: Host, _tell: ProgressCallback) -> None:
         stacks.exchange(host, self._after)
 
     def undo(self, host: Host) -> None:

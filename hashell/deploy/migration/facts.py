@@ -11,7 +11,7 @@ from hashell.deploy.migration import stacks
 from hashell.deploy.migration.stacks import Services
 from hashell.lightclass import dataclass
 
-_LOOK = """\
+_INSPECT_SCRIPT = """\
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 echo "user $(id -u)"
 echo "hashell $(hashell --version 2>/dev/null | head -n 1)"
@@ -51,17 +51,17 @@ class Facts:
         return [("hashell", self.hashell), ("Pacemaker", self.pacemaker), ("Corosync", self.corosync)]
 
 
-def look(host: Host, files: Collection[Sequence[str]]) -> Facts:
+def gather_facts(host: Host, files: Collection[Sequence[str]]) -> Facts:
     """Inspect a host. Raises HashellError when it cannot be reached.
 
     `files` has the alternative paths of each required file. A missing file is reported under its first path.
     """
-    command = _LOOK.format(
+    command = _INSPECT_SCRIPT.format(
         state=shlex.quote(str(host.settings.state_dir)),
         conf=shlex.quote(str(host.settings.corosync_conf)),
         files="\n".join(map(_file_test, files)),
     )
-    return read(host.name, host.run(command).stdout.decode("utf-8", "replace"), stacks.look(host))
+    return parse_facts(host.name, host.run(command).stdout.decode("utf-8", "replace"), stacks.query_units(host))
 
 
 def _file_test(paths: Sequence[str]) -> str:
@@ -69,7 +69,7 @@ def _file_test(paths: Sequence[str]) -> str:
     return " || ".join([*tests, f"printf 'lacks %s\\n' {shlex.quote(paths[0])}"])
 
 
-def read(name: str, said: str, services: Services) -> Facts:
+def parse_facts(name: str, said: str, services: Services) -> Facts:
     """Parse the output of the inspection script."""
     lines = [line.partition(" ") for line in said.splitlines()]
     facts = {word: rest.strip() for word, _, rest in lines}

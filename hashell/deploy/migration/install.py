@@ -15,7 +15,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.migration import stacks
 from hashell.deploy.migration.stacks import HASHELL, Stack
 from hashell.stack.interpreter import python_command
@@ -33,7 +33,7 @@ cd "$site" || exit 9
 _NOT_PACKAGED = 'case "$site" in /usr/lib*) exit 9;; esac\n'
 
 
-def digest_of(wheel: Path) -> str:
+def wheel_digest(wheel: Path) -> str:
     """Return the checksum of a wheel's Python files, comparable with `FILES` on a host. Raises HashellError."""
     try:
         with zipfile.ZipFile(wheel) as archive:
@@ -52,10 +52,10 @@ def digest_of(wheel: Path) -> str:
     return hashlib.sha256("".join(lines).encode()).hexdigest()
 
 
-def runs_installed(host: Host) -> bool:
+def runs_installed_release(host: Host) -> bool:
     """Return whether the node was started after the installed files last changed. Raises HashellError."""
     since = "systemctl show -p ActiveEnterTimestamp --value hashelld.service"
-    newer = stacks.alone(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
+    newer = stacks.run_serialized(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
     if newer.returncode == 9:
         raise failed(
             f"{host.name}: cannot locate the hashelld executable",
@@ -65,12 +65,12 @@ def runs_installed(host: Host) -> bool:
     return not newer.stdout
 
 
-class Install:
+class InstallWheel:
     """A node operation that installs a wheel. The previous release is backed up until the next upgrade."""
 
     def __init__(self, wheel: Path) -> None:
         self.what = f"{wheel.name} is installed"
-        self._wheel, self._digest = wheel, digest_of(wheel)
+        self._wheel, self._digest = wheel, wheel_digest(wheel)
 
     def after(self, _host: Host) -> Stack:
         return HASHELL
@@ -79,53 +79,59 @@ class Install:
 
     def is_done(self, host: Host) -> bool:
         """Return whether the wheel is installed and the node has been restarted since."""
-        return self._is_installed(host) and runs_installed(host) and stacks.look(host).is_whole(HASHELL)
+        return (
+            self._is_installed(host)
+            and runs_installed_release(host)
+            and stacks.query_units(host).runs_exclusively(HASHELL)
+        )
 
     def _is_installed(self, host: Host) -> bool:
-        return stacks.alone(host, f"{_FIND}{FILES} | sha256sum").stdout.decode().split()[:1] == [self._digest]
+        return stacks.run_serialized(host, f"{_FIND}{FILES} | sha256sum").stdout.decode().split()[:1] == [self._digest]
 
-    def prepare(self, host: Host, _tell: Tell) -> None:
+    def prepare(self, host: Host, _tell: ProgressCallback) -> None:
         """Copy the wheel, back up the running installation, and check dependencies with a pip dry run."""
-        path, kept = self._place(host), shlex.quote(str(self._kept(host)))
+        path, kept = self._wheel_path(host), shlex.quote(str(self._backup_path(host)))
         host.write(path, self._wheel.read_bytes())
-        self._must(
+        self._run_checked(
             host,
             f"! systemctl is-active --quiet hashelld || {{ tar -czf {kept}.part hashell hashell-*.dist-info && "
             f'mv -f {kept}.part {kept} && "$python" -m pip install --quiet --dry-run {shlex.quote(str(path))} 2>&1; }}',
             "cannot prepare the upgrade",
         )
 
-    def do(self, host: Host, tell: Tell) -> None:
+    def do(self, host: Host, tell: ProgressCallback) -> None:
         stacks.stop(host)
         self._install(host, tell)
         stacks.start(host, HASHELL)
 
-    def _install(self, host: Host, tell: Tell) -> None:
+    def _install(self, host: Host, tell: ProgressCallback) -> None:
         if self._is_installed(host):
             return
-        path = shlex.quote(str(self._place(host)))
+        path = shlex.quote(str(self._wheel_path(host)))
         install = f'"$python" -m pip install --quiet --force-reinstall --no-deps {path} 2>&1'
-        self._must(host, f'{install} && "$python" -m pip install --quiet {path} 2>&1', "cannot install the new release")
+        self._run_checked(
+            host, f'{install} && "$python" -m pip install --quiet {path} 2>&1', "cannot install the new release"
+        )
         if host.local:
             note(tell, "continuing with the new release")
-            _go_on_anew()
+            _reexec_upgrade()
 
     def undo(self, host: Host) -> None:
-        kept = shlex.quote(str(self._kept(host)))
+        kept = shlex.quote(str(self._backup_path(host)))
         stacks.stop(host)
-        self._must(
+        self._run_checked(
             host, f"rm -rf hashell hashell-*.dist-info && tar -xzf {kept}", "cannot restore the previous release"
         )
         stacks.start(host, HASHELL)
 
-    def _place(self, host: Host) -> Path:
+    def _wheel_path(self, host: Host) -> Path:
         return host.settings.state_dir / "migration" / self._wheel.name
 
-    def _kept(self, host: Host) -> Path:
+    def _backup_path(self, host: Host) -> Path:
         return host.settings.state_dir / "migration" / "hashell-before.tar.gz"
 
-    def _must(self, host: Host, command: str, problem: str) -> None:
-        result = stacks.alone(host, _FIND + _NOT_PACKAGED + command, _SECONDS)
+    def _run_checked(self, host: Host, command: str, problem: str) -> None:
+        result = stacks.run_serialized(host, _FIND + _NOT_PACKAGED + command, _SECONDS)
         if result.returncode == 9:
             raise failed(
                 f"{host.name}: hashelld was not installed by pip",
@@ -140,7 +146,7 @@ class Install:
             )
 
 
-def _go_on_anew() -> None:
+def _reexec_upgrade() -> None:
     """Re-execute `cluster upgrade`, which resumes from the saved state.
 
     Modules imported from now on would come from the new release and not match those already loaded.

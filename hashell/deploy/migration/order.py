@@ -22,7 +22,7 @@ from hashell.settings import NodeSettings
 
 
 @dataclass(frozen=True)
-class Order:
+class RollingJob:
     """A request to change nodes one at a time."""
 
     work: str  # the target stack, turns.INSTALL or turns.RUN
@@ -41,23 +41,23 @@ class Order:
         return turns.command(self.work)
 
 
-def folder(settings: NodeSettings) -> Path:
+def job_directory(settings: NodeSettings) -> Path:
     return settings.state_dir / "migration"
 
 
-def read(settings: NodeSettings) -> Order | None:
+def read(settings: NodeSettings) -> RollingJob | None:
     """Load the unfinished operation, or return None."""
     try:
         values = json.loads(_path(settings).read_text(encoding="utf-8"))
-        return Order(**{one.name: values[one.name] for one in fields(Order) if one.name in values})
+        return RollingJob(**{one.name: values[one.name] for one in fields(RollingJob) if one.name in values})
     except (OSError, ValueError, TypeError):
         return None
 
 
-def write(settings: NodeSettings, order: Order) -> None:
+def write(settings: NodeSettings, order: RollingJob) -> None:
     """Save the operation. Raises HashellError."""
     try:
-        folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(_path(settings), json.dumps(asdict(order), indent=2), mode=0o600)
     except OSError as error:
         raise failed(
@@ -70,11 +70,11 @@ def end(settings: NodeSettings) -> None:
 
 
 @contextmanager
-def held(settings: NodeSettings) -> Iterator[None]:
+def lock_job(settings: NodeSettings) -> Iterator[None]:
     """Hold the local lock that prevents concurrent rolling operations. Raises HashellError if it is taken."""
-    path = folder(settings) / "lock"
+    path = job_directory(settings) / "lock"
     try:
-        folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         lock = path.open("w")
     except OSError as error:
         raise failed(
@@ -94,9 +94,9 @@ def held(settings: NodeSettings) -> Iterator[None]:
 
 def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
     """Back up the CIB before the first node is changed, and return the path. Raises HashellError."""
-    path = folder(settings) / "cib-before.xml"
+    path = job_directory(settings) / "cib-before.xml"
     try:
-        folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(path, etree.tostring(cib, pretty_print=True), mode=0o600)
     except OSError as error:
         raise failed(
@@ -106,4 +106,4 @@ def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
 
 
 def _path(settings: NodeSettings) -> Path:
-    return folder(settings) / "order.json"
+    return job_directory(settings) / "order.json"

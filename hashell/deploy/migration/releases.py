@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, at_once
+from hashell.client.hosts import Host, map_hosts
 from hashell.deploy.migration import stacks
-from hashell.deploy.migration.install import runs_installed
+from hashell.deploy.migration.install import runs_installed_release
 from hashell.deploy.migration.stacks import HASHELL
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
@@ -26,12 +26,12 @@ class Release:
     behind: bool = False
 
 
-def look(hosts: Sequence[Host]) -> list[Release]:
+def query_releases(hosts: Sequence[Host]) -> list[Release]:
     """Return the installed version of each reachable host."""
-    return [found for found in at_once(hosts, _look) if found is not None]
+    return [found for found in map_hosts(hosts, _query_release) if found is not None]
 
 
-def _look(host: Host) -> Release | None:
+def _query_release(host: Host) -> Release | None:
     try:
         said = host.run("PATH=$PATH:/usr/local/bin; hashell --version 2>/dev/null | head -n 1").stdout.decode()
     except HashellError:
@@ -43,12 +43,12 @@ def _look(host: Host) -> Release | None:
 def _is_behind(host: Host) -> bool:
     """Return whether the node needs a restart to run the installed version; False if unknown."""
     try:
-        return stacks.look(host).stack is HASHELL and not runs_installed(host)
+        return stacks.query_units(host).stack is HASHELL and not runs_installed_release(host)
     except HashellError:
         return False
 
 
-def apart(machines: Sequence[Release]) -> Iterator[Warned]:
+def version_skew_warnings(machines: Sequence[Release]) -> Iterator[Warned]:
     """Yield warnings if the installed versions differ or a node is not running its installed version."""
     releases: dict[str, list[str]] = {}
     for one in machines:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell
+from hashell.deploy.events import ProgressCallback
 from hashell.deploy.migration import stacks
-from hashell.deploy.migration.install import runs_installed
+from hashell.deploy.migration.install import runs_installed_release
 from hashell.deploy.migration.stacks import HASHELL, Stack
 
 
@@ -21,13 +21,13 @@ class Restart:
 
     def is_done(self, host: Host) -> bool:
         """Return whether the node runs the installed release, or runs Pacemaker and so needs no restart."""
-        stack = stacks.look(host).stack
-        return stack is not None and (stack is not HASHELL or runs_installed(host))
+        stack = stacks.query_units(host).stack
+        return stack is not None and (stack is not HASHELL or runs_installed_release(host))
 
-    def prepare(self, host: Host, tell: Tell) -> None:
+    def prepare(self, host: Host, tell: ProgressCallback) -> None:
         """Do nothing; all work happens after the node has stopped."""
 
-    def do(self, host: Host, _tell: Tell) -> None:
+    def do(self, host: Host, _tell: ProgressCallback) -> None:
         stacks.stop(host)
         stacks.start(host, HASHELL)
 

@@ -7,23 +7,29 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext, supp
 from functools import partial
 
 from hashell.client.cluster import Cluster
-from hashell.client.hosts import Host, at_once, own_of
-from hashell.deploy.events import Tell, note, warn
-from hashell.deploy.lock import locked
+from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.lock import lock_node_list
 from hashell.deploy.migration import marks, order, stacks
-from hashell.deploy.migration.order import Order
-from hashell.deploy.migration.turn import Work, plan
-from hashell.deploy.migration.watched import Watched, wait_well
-from hashell.deploy.plan import carry_out
+from hashell.deploy.migration.order import RollingJob
+from hashell.deploy.migration.turn import NodeOperation, plan
+from hashell.deploy.migration.watched import MonitoredCluster, wait_healthy
+from hashell.deploy.plan import execute_plan
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
 from hashell.model import turns
 from hashell.model.diagnostics import HashellError
-from hashell.model.turns import Turn
+from hashell.model.turns import RollingMarker
 
 
-def finish(
-    tell: Tell, cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work, *, alone: bool = False
+def finish_interrupted(
+    tell: ProgressCallback,
+    cluster: MonitoredCluster,
+    hosts: Sequence[Host],
+    ordered: RollingJob,
+    work: NodeOperation,
+    *,
+    alone: bool = False,
 ) -> None:
     """Finish node changes that were interrupted, whichever host began them. Raises HashellError.
 
@@ -31,48 +37,61 @@ def finish(
 
     alone: the caller already holds the node list lock.
     """
-    with _telling(tell, hosts, ordered), _lock(tell, hosts, alone):
+    with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         for host in hosts:
             if host.name == ordered.turn:
                 _finish(tell, cluster, host, hosts, ordered, work)
-        left = cluster.ask(_marked)
+        left = cluster.ask(_nodes_marked_standby)
         for host in hosts:
             if host.name in left:
                 _finish(tell, cluster, host, hosts, ordered, work)
 
 
-def _lock(tell: Tell, hosts: Sequence[Host], alone: bool) -> AbstractContextManager[None]:
-    return nullcontext() if alone else locked(tell, hosts)
+def _lock(tell: ProgressCallback, hosts: Sequence[Host], alone: bool) -> AbstractContextManager[None]:
+    return nullcontext() if alone else lock_node_list(tell, hosts)
 
 
-def _finish(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], ordered: Order, work: Work) -> None:
+def _finish(
+    tell: ProgressCallback,
+    cluster: MonitoredCluster,
+    host: Host,
+    hosts: Sequence[Host],
+    ordered: RollingJob,
+    work: NodeOperation,
+) -> None:
     note(tell, f"{host.name}: finishing its interrupted change first")
-    _turn(tell, cluster, host, hosts, ordered, work)
+    _change_node(tell, cluster, host, hosts, ordered, work)
 
 
-def is_broken_off(cluster: Watched, ordered: Order) -> bool:
+def is_interrupted(cluster: MonitoredCluster, ordered: RollingJob) -> bool:
     """Return whether a node change is unfinished. It may still be in progress from another host."""
-    return bool(ordered.turn or cluster.ask(_marked))
+    return bool(ordered.turn or cluster.ask(_nodes_marked_standby))
 
 
-def carry_on(
-    tell: Tell, cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work, *, alone: bool = False
+def change_remaining_nodes(
+    tell: ProgressCallback,
+    cluster: MonitoredCluster,
+    hosts: Sequence[Host],
+    ordered: RollingJob,
+    work: NodeOperation,
+    *,
+    alone: bool = False,
 ) -> None:
     """Apply `work` to each requested node that still needs it. Raises HashellError.
 
-    hosts: all hosts of the cluster; alone: as for `finish`.
+    hosts: all hosts of the cluster; alone: as for `finish_interrupted`.
     """
-    with _telling(tell, hosts, ordered), _lock(tell, hosts, alone):
+    with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         with _maintenance(tell, cluster, ordered):
-            for host in _waiting(cluster, hosts, ordered, work):
-                wait_well(tell, cluster, ordered.services)
-                _turn(tell, cluster, host, hosts, ordered, work)
-            wait_well(tell, cluster, ordered.services)
-        order.end(own_of(hosts).settings)
+            for host in _pending_hosts(cluster, hosts, ordered, work):
+                wait_healthy(tell, cluster, ordered.services)
+                _change_node(tell, cluster, host, hosts, ordered, work)
+            wait_healthy(tell, cluster, ordered.services)
+        order.end(local_or_first(hosts).settings)
 
 
 @contextmanager
-def _telling(tell: Tell, hosts: Sequence[Host], ordered: Order) -> Iterator[None]:
+def _report_on_failure(tell: ProgressCallback, hosts: Sequence[Host], ordered: RollingJob) -> Iterator[None]:
     """Report each node's state and how to resume if the block fails or is interrupted."""
     try:
         yield
@@ -81,25 +100,34 @@ def _telling(tell: Tell, hosts: Sequence[Host], ordered: Order) -> Iterator[None
         raise
 
 
-def _turn(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], ordered: Order, work: Work) -> None:
+def _change_node(
+    tell: ProgressCallback,
+    cluster: MonitoredCluster,
+    host: Host,
+    hosts: Sequence[Host],
+    ordered: RollingJob,
+    work: NodeOperation,
+) -> None:
     """Change one node, saving the state before and after so that the change can be resumed."""
-    settings = own_of(hosts).settings
+    settings = local_or_first(hosts).settings
     order.write(settings, replace(ordered, turn=host.name))
-    carry_out(plan(cluster, host, work, ordered), tell)
+    execute_plan(plan(cluster, host, work, ordered), tell)
     order.write(settings, replace(ordered, turn=""))
     note(tell, f"{host.name}: {work.what}; the node is back online")
 
 
-async def _marked(cluster: Cluster) -> list[str]:
+async def _nodes_marked_standby(cluster: Cluster) -> list[str]:
     return turns.in_standby(await cluster.cib())
 
 
-def rank(cluster: Watched, host: Host) -> tuple[int, bool]:
+def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
     """Return a sort key that puts the node with the fewest resources first, to minimize moves."""
     return len(cluster.movable(host.name)), host.local
 
 
-def _waiting(cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work) -> Iterator[Host]:
+def _pending_hosts(
+    cluster: MonitoredCluster, hosts: Sequence[Host], ordered: RollingJob, work: NodeOperation
+) -> Iterator[Host]:
     """Yield the hosts that still need the change, in `rank` order."""
     left = [host for host in hosts if host.name in ordered.nodes and not work.is_done(host)]
     while left:
@@ -109,7 +137,7 @@ def _waiting(cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work
 
 
 @contextmanager
-def _maintenance(tell: Tell, cluster: Watched, ordered: Order) -> Iterator[None]:
+def _maintenance(tell: ProgressCallback, cluster: MonitoredCluster, ordered: RollingJob) -> Iterator[None]:
     """Keep the cluster in maintenance mode during the block if requested, or clear it after an interrupted run."""
 
     def change(edit: Callable[[Cib], object]) -> None:
@@ -117,7 +145,7 @@ def _maintenance(tell: Tell, cluster: Watched, ordered: Order) -> Iterator[None]
         cluster.ask(lambda one: one.change(edit))
 
     if not ordered.standby:
-        change(partial(marks.set_maintenance, turn=Turn("", ordered.work, ordered.by)))
+        change(partial(marks.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
         note(tell, "the cluster is in maintenance mode: resources keep running but are not recovered")
     elif cluster.ask(_is_left_in_maintenance):
         change(marks.end_maintenance)
@@ -138,8 +166,8 @@ def describe(hosts: Sequence[Host]) -> str:
 
     def one(host: Host) -> str:
         with suppress(HashellError):
-            stack = stacks.look(host).stack
+            stack = stacks.query_units(host).stack
             return f"{host.name} {f'runs {stack.title}' if stack is not None else 'is stopped'}"
         return f"{host.name} is unreachable"
 
-    return ", ".join(at_once(hosts, one))
+    return ", ".join(map_hosts(hosts, one))

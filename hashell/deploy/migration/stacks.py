@@ -16,8 +16,8 @@ from hashell.deploy.machines.unit import GENERATOR, NODE_SECONDS
 from hashell.lightclass import dataclass, replace
 
 _LOCK = "/run/hashell-migration.lock"
-_OVER = ("", "inactive", "failed")  # unit states in which no process is left
-_PATIENCE = 20.0  # seconds allowed for the ssh round trip, in addition to the command's timeout
+_STOPPED_STATES = ("", "inactive", "failed")  # unit states in which no process is left
+_SSH_MARGIN_SECONDS = 20.0  # seconds allowed for the ssh round trip, in addition to the command's timeout
 
 
 @dataclass(frozen=True)
@@ -59,9 +59,9 @@ class Services:
         return next((stack for stack in STACKS.values() if self.at_boot.issuperset(stack.units)), None)
 
     def _is_active(self, unit: str) -> bool:
-        return self.states.get(unit, "") not in _OVER
+        return self.states.get(unit, "") not in _STOPPED_STATES
 
-    def is_whole(self, stack: Stack) -> bool:
+    def runs_exclusively(self, stack: Stack) -> bool:
         """Return whether `stack` is active and enabled, and no unit of the other stack is either."""
         others = (QDEVICE, *PACEMAKER.units) if stack is HASHELL else HASHELL.units
         return all(self._is_active(unit) for unit in stack.units) and not any(
@@ -69,17 +69,19 @@ class Services:
         ) and self.at_boot.issuperset(stack.units)  # fmt: skip
 
 
-def look(host: Host) -> Services:
+def query_units(host: Host) -> Services:
     """Query the state of the cluster units. Raises HashellError if the host is unreachable or has no systemd."""
-    result = alone(host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}")
+    result = run_serialized(
+        host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}"
+    )
     if result.returncode:
         raise failed(
             f"{host.name}: {last_line(result.stderr)}", "rolling operations require systemd", reason="systemd-required"
         )
-    return read(result.stdout.decode("utf-8", "replace"))
+    return parse_units(result.stdout.decode("utf-8", "replace"))
 
 
-def read(said: str) -> Services:
+def parse_units(said: str) -> Services:
     """Parse the output of `systemctl show` for several units."""
     states, at_boot = {}, set()
     for block in said.split("\n\n"):
@@ -94,12 +96,12 @@ def read(said: str) -> Services:
 
 def stop(host: Host) -> None:
     """Stop both stacks on `host` and wait for them. Raises HashellError."""
-    _do(host, [_stopping(stack) for stack in STACKS.values()])
+    _run_parts(host, [_stop_script(stack) for stack in STACKS.values()])
 
 
 def start(host: Host, stack: Stack) -> None:
     """Start `stack` on `host` and wait for it. Raises HashellError."""
-    _do(host, [_starting(host, stack)])
+    _run_parts(host, [_start_script(host, stack)])
 
 
 def exchange(host: Host, stack: Stack) -> None:
@@ -107,7 +109,7 @@ def exchange(host: Host, stack: Stack) -> None:
 
     This is one remote command, so that it completes even if the caller dies while the cluster is one vote short.
     """
-    _do(host, [*map(_stopping, STACKS.values()), _at_boot(host, stack), _starting(host, stack)])
+    _run_parts(host, [*map(_stop_script, STACKS.values()), _enable_script(host, stack), _start_script(host, stack)])
 
 
 @dataclass(frozen=True)
@@ -118,12 +120,12 @@ class _Part:
     problem: str
 
 
-def _stopping(stack: Stack) -> _Part:
+def _stop_script(stack: Stack) -> _Part:
     units = " ".join(reversed(stack.units))
     return _Part(f"systemctl stop {units} 2>&1 || ! systemctl is-active --quiet {units}", f"cannot stop {stack.title}")
 
 
-def _at_boot(host: Host, stack: Stack) -> _Part:
+def _enable_script(host: Host, stack: Stack) -> _Part:
     """Return the script that disables the other stack and then enables `stack`, so that both are never enabled.
 
     sbd is re-enabled, because enabling links it only to the units that exist at the time.
@@ -137,7 +139,7 @@ def _at_boot(host: Host, stack: Stack) -> _Part:
     )
 
 
-def _starting(host: Host, stack: Stack) -> _Part:
+def _start_script(host: Host, stack: Stack) -> _Part:
     """Return the script that starts `stack`. It retries, because systemd may refuse right after a unit stops."""
     units = _units(host, stack)
     return _Part(
@@ -159,10 +161,10 @@ def _units(host: Host, stack: Stack) -> str:
 _FIRST = 101
 
 
-def _do(host: Host, parts: Sequence[_Part]) -> None:
+def _run_parts(host: Host, parts: Sequence[_Part]) -> None:
     """Run `parts` as one command that stops at the first failure. Raises HashellError."""
     script = "; ".join(f"( {part.script} ) || exit {code}" for code, part in enumerate(parts, _FIRST))
-    result = alone(host, script)
+    result = run_serialized(host, script)
     if result.returncode:
         failing = parts[min(max(result.returncode - _FIRST, 0), len(parts) - 1)]
         raise failed(
@@ -172,7 +174,7 @@ def _do(host: Host, parts: Sequence[_Part]) -> None:
         )
 
 
-def alone(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
+def run_serialized(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
     """Run a command on `host` once earlier ones and their children have exited. Raises HashellError."""
     turn = f"flock -w {seconds:.0f} {_LOCK} sh -c {shlex.quote(command)}"
-    return replace(host, seconds=2 * seconds + _PATIENCE).run(turn)
+    return replace(host, seconds=2 * seconds + _SSH_MARGIN_SECONDS).run(turn)

@@ -11,11 +11,11 @@ from pathlib import PurePath
 from hashell.client.diagnostics import CommandFailed, Note, Warned
 from hashell.deploy.migration.facts import Facts
 from hashell.deploy.migration.stacks import HASHELL, Stack
-from hashell.deploy.ring.check import checked, doubts
+from hashell.deploy.ring.check import conf_warnings, validate_conf
 from hashell.grammar.cib import Cib, object_id
 from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.featureset import kept_feature_set
+from hashell.model.featureset import effective_feature_set
 from hashell.model.nodekinds import remote_nodes
 from hashell.model.query import Agent, CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_watchdog_fencing, is_fencing_enabled
@@ -30,7 +30,7 @@ from hashell.stack.stonithd.selffencing import AGENT as WATCHDOG_AGENT
 
 _LEAST_FREE = 100  #: MiB
 # Cluster properties and resource meta attributes that only hashell supports.
-_OURS = ("fencing-lease", "dc-preference")
+_HASHELL_ONLY_OPTIONS = ("fencing-lease", "dc-preference")
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 _INSTALL = (
     "on that host (masking prevents an immediate start): systemctl mask --runtime corosync pacemaker; apt-get "
@@ -78,7 +78,7 @@ def _agent_paths(agent: Agent, after: Stack) -> tuple[str, ...]:
 # -- before any change -------------------------------------------------------------------------------------------
 
 
-def of_machines(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+def check_hosts(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     for one in machines:
         if not one.root:
             yield _obstacle(f"{one.name}: stopping and starting services requires root", "run as root")
@@ -93,7 +93,7 @@ def of_machines(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
         )
 
 
-def of_boot(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+def check_boot_units(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     """Yield an error for each node whose running stack is not enabled at boot, since the enabled one is restarted."""
     for one in machines:
         stack = one.services.stack
@@ -104,7 +104,7 @@ def of_boot(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
             )
 
 
-def of_quorum(conf: str) -> Iterator[Diagnostic]:
+def check_quorum(conf: str) -> Iterator[Diagnostic]:
     """Yield an error if the cluster cannot run resources with one node stopped."""
     text = CorosyncText(conf)
     count = len(text.names())
@@ -117,7 +117,7 @@ def of_quorum(conf: str) -> Iterator[Diagnostic]:
         )
 
 
-def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
+def check_configuration(cib: Cib) -> Iterator[Diagnostic]:
     """Yield a warning if fencing is disabled, and an error for each standby that a restart would clear."""
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
@@ -137,10 +137,10 @@ def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
 # -- before switching stacks -------------------------------------------------------------------------------------
 
 
-def of_exchange(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
+def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
     """Yield the problems that the hosts and the configuration would have under the stack `after`."""
     for one in machines:
-        yield from _of_machine(one, after)
+        yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
             what = f"{one.name}: {one.services.stack.title} is not started at boot, and {after.title} will be"
             yield Warned(message=what, hint="`cluster disable` changes that afterwards")
@@ -152,8 +152,8 @@ def of_exchange(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) ->
         elif without:
             yield Warned(message=what, hint="ignore this if the resource never runs there")
     yield from _check_action_parameters(CibQuery(cib.root), machines)
-    yield from _of_ring(conf, machines, after)
-    yield from _to_hashell(cib) if after is HASHELL else _to_pacemaker(cib, machines)
+    yield from _check_corosync_conf(conf, machines, after)
+    yield from _check_for_hashell(cib) if after is HASHELL else _check_for_pacemaker(cib, machines)
     names = [node.name for node in remote_nodes(cib.configuration)]
     if names:
         yield Note(
@@ -181,7 +181,7 @@ def _check_action_parameters(query: CibQuery, machines: Sequence[Facts]) -> Iter
                 )
 
 
-def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
+def _check_host_software(one: Facts, after: Stack) -> Iterator[Diagnostic]:
     name = one.name
     if after is HASHELL and one.hashell != VERSION:
         has = (
@@ -192,23 +192,23 @@ def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
         yield _obstacle(f"{name} has {has}", "install the same release there")
     if after is not HASHELL and not (one.pacemaker and one.corosync):
         yield _obstacle(f"{name} lacks Corosync or Pacemaker", _INSTALL)
-    if compare_feature_sets(one.feature_set or FEATURE_SET, kept_feature_set(one.feature_set)) < 0:
+    if compare_feature_sets(one.feature_set or FEATURE_SET, effective_feature_set(one.feature_set)) < 0:
         yield _obstacle(
             f"{name} has Pacemaker {one.pacemaker}, which cannot form a cluster with hashell nodes",
             "switch all nodes at once in maintenance mode: docs/migrate/back-to-pacemaker.md",
         )
 
 
-def _of_ring(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
+def _check_corosync_conf(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
     """Yield the problems that corosync.conf would cause under the stack `after`."""
     text = CorosyncText(conf)
     if after is HASHELL:
         try:
-            checked(conf, "corosync.conf", bundled=True)
+            validate_conf(conf, "corosync.conf", bundled=True)
         except HashellError as error:
             yield from error.diagnostics
         else:
-            yield from doubts(conf)
+            yield from conf_warnings(conf)
         return
     if voters := " ".join(text.voters()):
         yield _obstacle(
@@ -221,13 +221,13 @@ def _of_ring(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Dia
         )
 
 
-def _to_hashell(cib: Cib) -> Iterator[Diagnostic]:
+def _check_for_hashell(cib: Cib) -> Iterator[Diagnostic]:
     for name in CibQuery(cib.root).options():
         if name not in PROPERTIES and name not in NEWER_NAMES and name not in SET_BY_CLUSTER:
             yield Warned(message=f"hashell does not know the option {name}, and ignores it")
 
 
-def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+def _check_for_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     query = CibQuery(cib.root)
     without = [one.name for one in machines if not one.sbd]
     if without and has_watchdog_fencing(query):
@@ -242,7 +242,7 @@ def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
                 f"{one.name} has Pacemaker {one.pacemaker}, which is too old for the cluster's feature set or schema",
                 "install a version that supports feature set " + used,
             )
-    for name in _OURS:
+    for name in _HASHELL_ONLY_OPTIONS:
         if cib.configuration.find(f".//nvpair[@name='{name}']") is not None:
             yield Warned(message=f"Pacemaker does not know {name}, and ignores it")
     own = [object_id(element) for element in query.primitives() if query.agent(element).provider == PROVIDER]

@@ -7,8 +7,8 @@ from collections.abc import Collection, Sequence
 from typing import Protocol
 
 from hashell.client.diagnostics import failed
-from hashell.deploy.events import Tell, note
-from hashell.deploy.running import Running
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.running import LocalCluster
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 
@@ -22,7 +22,7 @@ _LEAVE_SECONDS = 15.0
 _MEMBERS = ("online", "standby", "maintenance")
 
 
-class Watched(Running, Protocol):
+class MonitoredCluster(LocalCluster, Protocol):
     """The additional cluster queries that a rolling operation needs. Every method may raise HashellError."""
 
     def troubles(self) -> Sequence[str]:
@@ -41,11 +41,11 @@ class Watched(Running, Protocol):
         """Return the resources in `names` that should be running but are not."""
 
 
-def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
+def wait_healthy(tell: ProgressCallback, cluster: MonitoredCluster, services: Collection[str]) -> None:
     """Wait until the cluster is healthy and `services` are running. Raises HashellError on timeout."""
     began, told = time.monotonic(), list[str]()
     while True:
-        left, waited = _left(cluster, services), time.monotonic() - began
+        left, waited = _remaining_problems(cluster, services), time.monotonic() - began
         if not left:
             return
         if waited > _WELL_SECONDS:
@@ -60,7 +60,7 @@ def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def _left(cluster: Watched, services: Collection[str]) -> list[str]:
+def _remaining_problems(cluster: MonitoredCluster, services: Collection[str]) -> list[str]:
     """Return the remaining problems, reconnecting if the connection was lost."""
     try:
         cluster.settle()
@@ -69,7 +69,7 @@ def _left(cluster: Watched, services: Collection[str]) -> list[str]:
         return [error.diagnostics[0].text()]
 
 
-def wait_online(cluster: Watched, name: str) -> None:
+def wait_online(cluster: MonitoredCluster, name: str) -> None:
     """Wait until a node has rejoined the cluster. Raises HashellError."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     while True:
@@ -89,7 +89,7 @@ def wait_online(cluster: Watched, name: str) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def wait_left(cluster: Watched, name: str) -> None:
+def wait_drained(cluster: MonitoredCluster, name: str) -> None:
     """Wait until all resources have left a standby node. Raises HashellError if some stay."""
     idle_since = None
     while left := cluster.movable(name):

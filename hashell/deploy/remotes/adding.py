@@ -11,18 +11,18 @@ from functools import partial
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, other_host
-from hashell.deploy.events import Tell, note, warn
+from hashell.client.hosts import Host, parse_ssh_host
+from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.machines import sshkeys
-from hashell.deploy.machines.addresses import is_served, resolved
+from hashell.deploy.machines.addresses import is_port_open, resolve_address
 from hashell.deploy.machines.unit import open_firewall
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.remotes import connection, credentials, fencing, machine
 from hashell.deploy.remotes.credentials import Credentials
-from hashell.deploy.remotes.machine import Machine
+from hashell.deploy.remotes.machine import RemoteHost
 from hashell.deploy.remotes.settings import PORT, Settings
-from hashell.deploy.ring.conffile import cluster_of
-from hashell.deploy.running import Running, configuration
+from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.running import LocalCluster, configuration
 from hashell.deploy.secrets.provisioning import plan_provisioning
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
@@ -47,11 +47,11 @@ class RemoteOptions:
 
 
 @dataclass(frozen=True)
-class Adding:
+class RemoteCandidate:
     """An inspected host and the remote node that it will become."""
 
     host: Host
-    found: Machine
+    found: RemoteHost
     name: str
     address: str
     port: str
@@ -59,7 +59,7 @@ class Adding:
     credentials: Credentials
     known: bool  # the connection resource already exists
     state: str  # current node state
-    fenced: fencing.Fenced
+    fenced: fencing.FencingCoverage
     files: Mapping[Path, bytes | None] = field(repr=False)  # current contents of the key or certificate files
 
     @property
@@ -70,7 +70,7 @@ class Adding:
         return wanted if told == self.port else wanted.with_values({PORT: self.port})
 
     @property
-    def is_equipped(self) -> bool:
+    def is_provisioned(self) -> bool:
         """Whether the host has the right credentials and settings, and its daemon is running and enabled."""
         same = dict(self.credentials.files_of(self.found)) == dict(self.files)
         at_boot = self.found.at_boot or not self.found.systemd
@@ -79,18 +79,20 @@ class Adding:
     @property
     def is_done(self) -> bool:
         there = self.state in ("online", "standby", "maintenance")
-        return self.known and self.is_equipped and there and not self.credentials.lacking
+        return self.known and self.is_provisioned and there and not self.credentials.lacking
 
 
 # -- checks ------------------------------------------------------------------------------------------------------
 
 
-def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteOptions) -> Adding:
+def inspect_candidate(
+    tell: ProgressCallback, running: LocalCluster, members: Sequence[Host], options: RemoteOptions
+) -> RemoteCandidate:
     """Inspect the host and the cluster. Raises HashellError if the host cannot become a remote node."""
-    host = other_host(options.host)
+    host = parse_ssh_host(options.host)
     config = configuration(running)
     sshkeys.ensure_login(tell, host, terminal=options.terminal)
-    found = machine.look(host)
+    found = machine.inspect_host(host)
     for warning in check_lines(found.settings.text, f"{host.name}: pacemaker settings", refuse=False):
         tell(warning)
     name = options.name or found.name
@@ -100,11 +102,11 @@ def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteO
     port = options.port or (known.port if known is not None else found.settings.get(PORT)) or DEFAULT_PORT
     _check_name(config, known, name, address, port)
     machine.check(found, host, port, connected_to_us=known is not None)
-    given = credentials.of_cluster(members)
+    given = credentials.read_credentials(members)
     files = {path: host.read_optional(path) for path in given.files_of(found)}
     state = running.node_state(name) if known is not None else ""
-    fenced = fencing.of_node(config, name)
-    return Adding(host, found, name, address, port, members, given, known is not None, state, fenced, files)
+    fenced = fencing.check_coverage(config, name)
+    return RemoteCandidate(host, found, name, address, port, members, given, known is not None, state, fenced, files)
 
 
 def _check_no_member(config: Cib, host: Host, name: str) -> None:
@@ -114,7 +116,7 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
             f"choose another name: -n NAME; if {name} has left the cluster permanently: cluster remove {name}",
             reason="node-exists",
         )
-    text = cluster_of(host)
+    text = read_cluster_conf(host)
     if text is not None:
         raise failed(
             f"{host.name} is configured as a member of cluster {text.cluster}",
@@ -132,14 +134,18 @@ def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, 
         raise failed(
             f"the ID {name} is already used in the configuration", "choose another name: -n NAME", reason="id-in-use"
         )
-    if known is not None and (resolved(known.address), known.port) != (resolved(address), port):
+    if known is not None and (resolve_address(known.address), known.port) != (resolve_address(address), port):
         raise failed(
             f"{name} is a remote node already, at {known.address}, port {known.port}",
             f"choose another name: -n NAME; or remove that node first: cluster remove-remote {name}",
             reason="node-exists",
         )
     for other in remote_nodes(config.configuration):
-        if other.name != name and other.address and (resolved(other.address), other.port) == (resolved(address), port):
+        if (
+            other.name != name
+            and other.address
+            and (resolve_address(other.address), other.port) == (resolve_address(address), port)
+        ):
             raise failed(
                 f"{address}, port {port}, is remote node {other.name} already",
                 f"remove that node first: cluster remove-remote {other.name}; or use another host",
@@ -149,7 +155,7 @@ def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, 
 
 def _address(name: str) -> str:
     """Resolve a host name. Raises HashellError."""
-    found = resolved(name)
+    found = resolve_address(name)
     if not found:
         raise failed(f"cannot resolve {name}", "specify its address: -i ADDRESS", reason="no-address")
     return found
@@ -158,7 +164,7 @@ def _address(name: str) -> str:
 # -- setup -------------------------------------------------------------------------------------------------------
 
 
-def plan(running: Running, adding: Adding) -> Plan:
+def plan(running: LocalCluster, adding: RemoteCandidate) -> Plan:
     """Return the plan that adds the remote node."""
     host, name, given = adding.host, adding.name, adding.credentials
     cib = configuration(running).root
@@ -168,16 +174,16 @@ def plan(running: Running, adding: Adding) -> Plan:
         (path,) = given.files
         what = f"{'make a key for remote nodes and ' if given.new else ''}write {path}"
         steps.append(
-            Step(f"{what} on {', '.join(one.name for one in given.lacking)}", partial(_give_members, given),
-                 partial(_take_from_members, given))
+            Step(f"{what} on {', '.join(one.name for one in given.lacking)}", partial(_install_member_keys, given),
+                 partial(_remove_member_keys, given))
         )  # fmt: skip
-    if not adding.is_equipped:
+    if not adding.is_provisioned:
         what = "certificate" if given.certificates else "key"
         steps.append(
             Step(
                 f"give {host.name} the {what}, and start {adding.found.service} there, now and at each boot",
-                partial(_equip, adding),
-                partial(_strip, adding),
+                partial(_provision_host, adding),
+                partial(_restore_host, adding),
             )
         )
     if not adding.known:
@@ -186,36 +192,36 @@ def plan(running: Running, adding: Adding) -> Plan:
             Step(
                 f"define the resource {name} (ocf:pacemaker:remote), which connects the cluster to it",
                 lambda _: running.configure(statement),
-                lambda: connection.take_back(running, name),
+                lambda: connection.roll_back(running, name),
             )
         )
     else:
-        steps.append(Step(f"retry the connection to {name}", partial(_again, running, name)))
-    steps.append(Step("", partial(_arrive, running, adding)))
+        steps.append(Step(f"retry the connection to {name}", partial(_retry_connection, running, name)))
+    steps.append(Step("", partial(_wait_and_report, running, adding)))
     title = f"{host.name} ({adding.address}) becomes remote node {name}:"
     return Plan([], [*steps, Step(adding.fenced.text, lambda _: None)], title)
 
 
-def _give_members(given: Credentials, _tell: Tell) -> None:
+def _install_member_keys(given: Credentials, _tell: ProgressCallback) -> None:
     for member in given.lacking:
-        credentials.give(member, given.files)
+        credentials.install_files(member, given.files)
 
 
-def _take_from_members(given: Credentials) -> None:
+def _remove_member_keys(given: Credentials) -> None:
     for member in given.lacking:
-        credentials.put_back(member, dict.fromkeys(given.files))
+        credentials.restore_files(member, dict.fromkeys(given.files))
 
 
-def _equip(adding: Adding, tell: Tell) -> None:
+def _provision_host(adding: RemoteCandidate, tell: ProgressCallback) -> None:
     host, found = adding.host, adding.found
-    credentials.give(host, adding.credentials.files_of(found))
+    credentials.install_files(host, adding.credentials.files_of(found))
     if adding.settings != found.settings:
         host.write(machine.locate_settings(host), encode_text(adding.settings.text))
     if open_firewall(host):
         note(tell, f"{host.name}: the cluster's ports are open in firewalld")
     machine.start(host, found)
     deadline = time.monotonic() + _PORT_SECONDS
-    while not is_served(adding.address, int(adding.port)):
+    while not is_port_open(adding.address, int(adding.port)):
         if time.monotonic() > deadline:
             raise failed(
                 f"cannot connect to {adding.address}, port {adding.port}",
@@ -225,19 +231,19 @@ def _equip(adding: Adding, tell: Tell) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def _strip(adding: Adding) -> None:
+def _restore_host(adding: RemoteCandidate) -> None:
     """Restore the host's previous credentials, settings and service state."""
-    credentials.put_back(adding.host, adding.files)
+    credentials.restore_files(adding.host, adding.files)
     if adding.settings != adding.found.settings:
         adding.host.write(machine.locate_settings(adding.host), encode_text(adding.found.settings.text))
-    machine.put_back(adding.host, adding.found)
+    machine.restore_service(adding.host, adding.found)
 
 
-def _again(running: Running, name: str, _tell: Tell) -> None:
+def _retry_connection(running: LocalCluster, name: str, _tell: ProgressCallback) -> None:
     running.ask(lambda cluster: cluster.cleanup(name))
 
 
-def _arrive(running: Running, adding: Adding, tell: Tell) -> None:
+def _wait_and_report(running: LocalCluster, adding: RemoteCandidate, tell: ProgressCallback) -> None:
     connection.wait_online(running, adding.name)
     note(tell, f"remote node {adding.name} is online")
     if not adding.fenced.sure:

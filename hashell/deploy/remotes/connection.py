@@ -10,10 +10,10 @@ from lxml import etree
 
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
-from hashell.deploy.running import Running
+from hashell.deploy.running import LocalCluster
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import delete_node
-from hashell.grammar.edit.nodetraces import delete_traces
+from hashell.grammar.edit.nodetraces import delete_node_references
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.roles import set_target_role
 from hashell.model.nodekinds import DEFAULT_PORT
@@ -32,12 +32,12 @@ def statement(name: str, address: str, port: str) -> str:
     return f"primitive {name} ocf:pacemaker:remote params {given} {_OPERATIONS} op stop interval=0s timeout=60s"
 
 
-def wait_online(running: Running, name: str) -> None:
+def wait_online(running: LocalCluster, name: str) -> None:
     """Wait for a remote node to come online. Raises HashellError with the cluster's failure reason."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     running.settle()
     while (state := running.node_state(name)) not in ("online", "standby", "maintenance"):
-        reason = running.ask(_fault_of(name))
+        reason = running.ask(_failure_query(name))
         if reason or time.monotonic() > deadline:
             raise failed(
                 f"the cluster cannot connect to {name}: {reason or f'it is {state}'}",
@@ -47,14 +47,14 @@ def wait_online(running: Running, name: str) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def _fault_of(name: str) -> Callable[[Cluster], Coroutine[Any, Any, str]]:
+def _failure_query(name: str) -> Callable[[Cluster], Coroutine[Any, Any, str]]:
     async def look(cluster: Cluster) -> str:
-        return fault(await cluster.cib(), name)
+        return last_failure_reason(await cluster.cib(), name)
 
     return look
 
 
-def fault(cib: etree._Element, name: str) -> str:
+def last_failure_reason(cib: etree._Element, name: str) -> str:
     """Return the reason for the last connection failure, or ""."""
     tries = [
         entry
@@ -67,7 +67,7 @@ def fault(cib: etree._Element, name: str) -> str:
     return "" if last is None else last.get("exit-reason") or f"its {last.get('operation')} failed"
 
 
-def stop(running: Running, name: str, *, came: bool = True) -> None:
+def stop(running: LocalCluster, name: str, *, came: bool = True) -> None:
     """Stop the connection resource, which first moves or stops the node's resources. Raises HashellError.
 
     came: the node may have been online. If it never was, UNCLEAN is acceptable, because nothing can be running on it.
@@ -79,16 +79,16 @@ def stop(running: Running, name: str, *, came: bool = True) -> None:
         raise failed(f"{name} is still {state}", f"for details: why {name}", reason="timed-out")
 
 
-def start(running: Running, name: str) -> None:
+def start(running: LocalCluster, name: str) -> None:
     running.ask(lambda cluster: cluster.change(lambda cib: set_target_role(cib, name, "Started")))
 
 
-def delete_all(running: Running, name: str) -> list[str]:
+def delete_all(running: LocalCluster, name: str) -> list[str]:
     """Delete a disconnected remote node and return the IDs of the objects deleted with it. Raises HashellError."""
     gone: list[str] = []
 
     def edit(cib: Cib) -> None:
-        gone[:] = [one for one in delete_traces(cib, name) if one != name]
+        gone[:] = [one for one in delete_node_references(cib, name) if one != name]
         delete_node(cib, name)
         delete(cib, [name])
 
@@ -98,7 +98,7 @@ def delete_all(running: Running, name: str) -> list[str]:
     return gone
 
 
-def take_back(running: Running, name: str) -> None:
+def roll_back(running: LocalCluster, name: str) -> None:
     """Roll back the definition of a remote node that was just added. Raises HashellError."""
     stop(running, name, came=False)
     delete_all(running, name)

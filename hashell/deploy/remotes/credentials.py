@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, at_once, own_of
-from hashell.deploy.remotes.machine import Machine, locate_settings
+from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.deploy.remotes.machine import RemoteHost, locate_settings
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass, field
 from hashell.model.decoding import decode_text
@@ -28,13 +28,13 @@ class Credentials:
     lacking: Sequence[Host] = ()  #: members that do not have the key yet
     new: bool = False  # the key was just generated
 
-    def settings(self, machine: Machine) -> Settings:
+    def settings(self, machine: RemoteHost) -> Settings:
         """Return a remote node's settings adapted to these credentials. It keeps its own certificates, if any."""
         if self.certificates and machine.settings.certificates:
             return machine.settings
         return machine.settings.with_values({name: self.certificates.get(name, "") for name in CERTIFICATES})
 
-    def files_of(self, machine: Machine) -> Mapping[Path, bytes]:
+    def files_of(self, machine: RemoteHost) -> Mapping[Path, bytes]:
         """Return the files that a remote node needs, keyed by their path on that node."""
         if self.certificates:
             return {} if machine.settings.certificates else self.files
@@ -42,15 +42,15 @@ class Credentials:
         return {Path(machine.settings.get(KEY) or DEFAULT_KEY): key}
 
 
-def of_cluster(members: Sequence[Host]) -> Credentials:
+def read_credentials(members: Sequence[Host]) -> Credentials:
     """Read the cluster nodes' credentials, generating a key if there is none. Raises HashellError if keys differ."""
-    local = own_of(members)
+    local = local_or_first(members)
     settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
     if paths := settings.certificates:
-        here = own_of(members)
+        here = local_or_first(members)
         return Credentials({Path(path): here.read(Path(path)) for path in paths}, dict(zip(CERTIFICATES, paths)))
     path = Path(settings.get(KEY) or DEFAULT_KEY)
-    keys = at_once(members, lambda host: host.read_optional(path))
+    keys = map_hosts(members, lambda host: host.read_optional(path))
     having = [(host, key) for host, key in zip(members, keys) if key]
     for host, key in having:
         if key != having[0][1]:
@@ -63,7 +63,7 @@ def of_cluster(members: Sequence[Host]) -> Credentials:
     return Credentials({path: key}, {}, [host for host, known in zip(members, keys) if not known], new=not having)
 
 
-def give(host: Host, files: Mapping[Path, bytes]) -> None:
+def install_files(host: Host, files: Mapping[Path, bytes]) -> None:
     """Write files that only root and the cluster's daemons may read. Raises HashellError."""
     for path, data in files.items():
         host.write(path, data, 0o640)
@@ -71,9 +71,9 @@ def give(host: Host, files: Mapping[Path, bytes]) -> None:
         host.run(f"chgrp haclient {name} {shlex.quote(str(path.parent))} && chmod g+rx {shlex.quote(str(path.parent))}")
 
 
-def put_back(host: Host, before: Mapping[Path, bytes | None]) -> None:
+def restore_files(host: Host, before: Mapping[Path, bytes | None]) -> None:
     """Restore the files in `before`, deleting those that did not exist. Raises HashellError."""
-    give(host, {path: data for path, data in before.items() if data is not None})
+    install_files(host, {path: data for path, data in before.items() if data is not None})
     gone = [shlex.quote(str(path)) for path, data in before.items() if data is None]
     if gone:
         host.run(f"rm -f -- {' '.join(gone)}")

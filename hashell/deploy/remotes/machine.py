@@ -16,7 +16,7 @@ from hashell.stack.envfiles import find_settings
 # systemd unit by program name, hashell's first.
 SERVICES = {"hashell-remoted": "hashell-remoted", "pacemaker-remoted": "pacemaker_remote"}
 _LISTENS, _CONNECTED = "0A", "01"
-_LOOK = f"""\
+_INSPECT_SCRIPT = f"""\
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 service_of() {{ case $1 in {" ".join(f"{name}) echo {unit};;" for name, unit in SERVICES.items())} esac; }}
 echo "name $(uname -n)"
@@ -35,7 +35,7 @@ true"""
 
 
 @dataclass(frozen=True)
-class Machine:
+class RemoteHost:
     """The remote daemon, TCP ports and settings found on a host."""
 
     name: str  # short host name
@@ -63,14 +63,14 @@ def locate_settings(host: Host) -> Path:
     return find_settings("pacemaker", host.read_optional)
 
 
-def look(host: Host) -> Machine:
+def inspect_host(host: Host) -> RemoteHost:
     """Inspect a host. Raises HashellError if it is unreachable."""
-    said = [line.split(" ") for line in host.run(_LOOK).stdout.decode("utf-8", "replace").splitlines()]
+    said = [line.split(" ") for line in host.run(_INSPECT_SCRIPT).stdout.decode("utf-8", "replace").splitlines()]
     text = decode_text(host.read_optional(locate_settings(host)) or b"")
-    return read(said, text)
+    return parse_inspection(said, text)
 
 
-def read(said: list[list[str]], settings: str) -> Machine:
+def parse_inspection(said: list[list[str]], settings: str) -> RemoteHost:
     """Parse the output of the inspection script."""
     facts = {words[0]: words[1] for words in said if len(words) == 2}
     running = [words[1] for words in said if words[0] == "runs"]
@@ -79,7 +79,7 @@ def read(said: list[list[str]], settings: str) -> Machine:
     # Prefer the running daemon; Debian starts pacemaker-remoted as soon as it is installed.
     program = next((name for name in there if name in running), there[0] if there else "")
     sockets = [(int(words[1], 16), words[2]) for words in said if words[0] == "socket" and _is_port(words[1])]
-    return Machine(
+    return RemoteHost(
         facts.get("name", "").split(".")[0],
         program,
         facts.get(program, ""),
@@ -97,7 +97,7 @@ def _is_port(word: str) -> bool:
     return len(word) == 4 and all(digit in "0123456789ABCDEF" for digit in word)
 
 
-def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> None:
+def check(machine: RemoteHost, host: Host, port: str, *, connected_to_us: bool) -> None:
     """Raise HashellError if the host cannot be a remote node of this cluster."""
     name = host.name
     if not machine.program:
@@ -129,7 +129,7 @@ def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> 
 # -- service control ---------------------------------------------------------------------------------------------
 
 
-def start(host: Host, machine: Machine) -> None:
+def start(host: Host, machine: RemoteHost) -> None:
     """Enable and restart the remote daemon, so that it reads its settings and key. Raises HashellError."""
     if machine.systemd:
         if machine.ours:
@@ -137,19 +137,19 @@ def start(host: Host, machine: Machine) -> None:
         _systemctl(host, f"enable --quiet {machine.service}")
         _systemctl(host, f"restart {machine.service}")
         return
-    _end(host, machine)
+    _terminate_daemon(host, machine)
     host.run(f"{shlex.quote(machine.path)} </dev/null >/dev/null 2>&1 &")
 
 
-def stop(host: Host, machine: Machine) -> None:
+def stop(host: Host, machine: RemoteHost) -> None:
     """Stop and disable the remote daemon. Raises HashellError."""
     if machine.systemd:
         _systemctl(host, f"disable --quiet --now {machine.service}")
     else:
-        _end(host, machine)
+        _terminate_daemon(host, machine)
 
 
-def put_back(host: Host, machine: Machine) -> None:
+def restore_service(host: Host, machine: RemoteHost) -> None:
     """Restore the service to the state recorded in `machine`. Raises HashellError."""
     if not machine.running:
         stop(host, machine)
@@ -159,7 +159,7 @@ def put_back(host: Host, machine: Machine) -> None:
         start(host, machine)
 
 
-def _end(host: Host, machine: Machine) -> None:
+def _terminate_daemon(host: Host, machine: RemoteHost) -> None:
     """Terminate the daemon by name, for hosts without systemd. It exits at once if no cluster is connected."""
     name = machine.program[:15]
     host.run(f"pkill -x {name}; for i in $(seq 100); do pgrep -x {name} >/dev/null || break; sleep 0.1; done")

@@ -46,7 +46,7 @@ def issue(server: Host, cluster: str) -> bytes:
     key = rsa.generate_private_key(65537, _KEY_BITS)
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, cluster)])
     request = x509.CertificateSigningRequestBuilder().subject_name(name).sign(key, hashes.SHA256())
-    own = x509.load_der_x509_certificate(_signed(server, cluster, request.public_bytes(Encoding.DER)))
+    own = x509.load_der_x509_certificate(_sign_request(server, cluster, request.public_bytes(Encoding.DER)))
     if own.public_key() != key.public_key():
         raise failed(
             f"{server.name} returned a certificate for a different key",
@@ -61,7 +61,7 @@ def _pem(text: bytes) -> bytes:
     return text[max(0, text.find(b"-----BEGIN")) :]
 
 
-def _signed(server: Host, cluster: str, request: bytes) -> bytes:
+def _sign_request(server: Host, cluster: str, request: bytes) -> bytes:
     name, made = shlex.quote(cluster), shlex.quote(str(_SERVER_STORE / f"cluster-{cluster}.crt"))
     result = server.run(
         f"f=$(mktemp) && cat >$f && corosync-qnetd-certutil -s -c $f -n {name} >&2 && cat {made}; "
@@ -78,13 +78,13 @@ def _signed(server: Host, cluster: str, request: bytes) -> bytes:
     return result.stdout
 
 
-def give(hosts: Sequence[Host], bundle: bytes) -> None:
+def distribute(hosts: Sequence[Host], bundle: bytes) -> None:
     """Write the certificate bundle to every host. Raises HashellError."""
     for host in hosts:
         host.write(BUNDLE_PATH, bundle, 0o600)
 
 
-def take_over(contact: Host, own: Host) -> None:
+def copy_bundle(contact: Host, own: Host) -> None:
     """Copy the certificate bundle, if any, from `contact` to the joining host. Raises HashellError."""
     if contact.run(f"test -e {shlex.quote(str(BUNDLE_PATH))}").returncode == 0:
         own.write(BUNDLE_PATH, contact.read(BUNDLE_PATH), 0o600)

@@ -12,8 +12,8 @@ import socket
 from collections.abc import Collection, Iterator, Sequence
 
 from hashell.client.diagnostics import CommandFailed, Warned
-from hashell.client.hosts import Host, at_once, this_machine
-from hashell.deploy.events import Tell, warn
+from hashell.client.hosts import Host, local_hostname, map_hosts
+from hashell.deploy.events import ProgressCallback, warn
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.diagnostics import NotSupported, UnknownKey
@@ -21,9 +21,9 @@ from hashell.stack.corosyncconf.links import crypto_names
 from hashell.stack.corosyncconf.nodes import ConfNode, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf
 from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.stack.membership.effective import ring_facts, short_times
+from hashell.stack.membership.effective import build_effective_config, find_short_timeouts
 from hashell.stack.membership.transport.knet.fromconf import check_knet
-from hashell.stack.supervisor.prepare import foreign_ring
+from hashell.stack.supervisor.prepare import corosync_pid
 
 _NO_KEY = "no key"
 # Prints a host's IPv4 addresses, IPv6 addresses and authkey checksum.
@@ -34,10 +34,10 @@ _ASK = (
 
 def runs_bundled(settings: NodeSettings) -> bool:
     """Return whether this host uses hashell's membership daemon rather than Corosync."""
-    return settings.embedded or not (foreign_ring(settings) or shutil.which("corosync"))
+    return settings.embedded or not (corosync_pid(settings) or shutil.which("corosync"))
 
 
-def checked(text: str, where: str = "the new corosync.conf", *, bundled: bool = False) -> str:
+def validate_conf(text: str, where: str = "the new corosync.conf", *, bundled: bool = False) -> str:
     """Return `text` if it is a valid corosync.conf for all of its nodes. Raises HashellError with every error.
 
     bundled: also reject Corosync features that hashell's membership daemon lacks.
@@ -49,7 +49,7 @@ def checked(text: str, where: str = "the new corosync.conf", *, bundled: bool = 
         try:
             if conf.text("totem.transport", "knet") == "knet":
                 check_knet(conf, nodes)
-            ring_facts(conf, nodes, node)
+            build_effective_config(conf, nodes, node)
         except HashellError as error:
             faults.update({str(d): d for d in error.diagnostics if bundled or not isinstance(d, NotSupported)})
     if faults:
@@ -57,7 +57,7 @@ def checked(text: str, where: str = "the new corosync.conf", *, bundled: bool = 
     return text
 
 
-def doubts(text: str, before: str = "") -> list[Diagnostic]:
+def conf_warnings(text: str, before: str = "") -> list[Diagnostic]:
     """Return warnings for unknown keys, short timeouts and duplicate addresses that were not in `before`."""
 
     def unread(conf: str) -> dict[str, UnknownKey]:
@@ -66,7 +66,7 @@ def doubts(text: str, before: str = "") -> list[Diagnostic]:
     def short(conf: str) -> dict[str, Diagnostic]:
         try:
             parsed = parse_conf(conf, "corosync.conf")
-            return {doubt.code: doubt for doubt in short_times(parsed, read_nodes(parsed))}
+            return {doubt.code: doubt for doubt in find_short_timeouts(parsed, read_nodes(parsed))}
         except HashellError:
             return {}  # an error, which has already been reported
 
@@ -85,7 +85,9 @@ def doubts(text: str, before: str = "") -> list[Diagnostic]:
     ]
 
 
-def check_machines(tell: Tell, text: str, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
+def check_machines(
+    tell: ProgressCallback, text: str, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()
+) -> None:
     """Check that `hosts` have the addresses and key that a corosync.conf needs. Raises HashellError.
 
     Unreachable hosts are skipped with a warning. `known` has the (node, address) pairs already in use. A missing one is
@@ -94,7 +96,7 @@ def check_machines(tell: Tell, text: str, hosts: Sequence[Host], known: Collecti
     conf = parse_conf(text, "the new corosync.conf")
     wanted = {node.label: node for node in read_nodes(conf)}
     asked = [host for host in hosts if host.name in wanted]
-    answers = dict(zip([host.name for host in asked], at_once(asked, _ask)))
+    answers = dict(zip([host.name for host in asked], map_hosts(asked, _query_host)))
     faults: list[Diagnostic] = []
     keys: dict[str, str] = {}
     for name, answer in answers.items():
@@ -102,13 +104,13 @@ def check_machines(tell: Tell, text: str, hosts: Sequence[Host], known: Collecti
             warn(tell, f"{answer.diagnostics[0].text()}: its addresses are not checked")
             continue
         ipv4, ipv6, keys[name] = answer
-        for word, fault in _missing(conf, wanted[name], [*_of_trie(ipv4), *_of_table(ipv6)]):
+        for word, fault in _missing_addresses(conf, wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):
             if (name, word) in known:
                 warn(tell, fault.text())
             else:
                 faults.append(fault)
     if crypto_names(conf)[1] != "none" and not (conf.has("totem.key") or conf.has("totem.keyfile")):
-        faults += _keys(keys, asked)
+        faults += _check_keys(keys, asked)
     if faults:
         raise HashellError(*faults)
 
@@ -121,16 +123,16 @@ def addresses_in(text: str) -> set[tuple[str, str]]:
         return set()
 
 
-def machines_of(text: str, known: Sequence[Host]) -> list[Host]:
+def hosts_in_conf(text: str, known: Sequence[Host]) -> list[Host]:
     """Return a host for each node of a corosync.conf, reusing those in `known`."""
     by_name = {host.name: host for host in known}
     settings = known[0].settings
     return [
-        by_name.get(name) or Host(name, settings, local=name == this_machine()) for name in CorosyncText(text).names()
+        by_name.get(name) or Host(name, settings, local=name == local_hostname()) for name in CorosyncText(text).names()
     ]
 
 
-def _ask(host: Host) -> tuple[str, str, str] | HashellError:
+def _query_host(host: Host) -> tuple[str, str, str] | HashellError:
     """Return a host's kernel IPv4 and IPv6 address tables and authkey checksum, or the connection error."""
     command = _ASK.format(key=shlex.quote(str(host.settings.authkey)), no=shlex.quote(_NO_KEY))
     try:
@@ -141,7 +143,7 @@ def _ask(host: Host) -> tuple[str, str, str] | HashellError:
     return ipv4, ipv6, key.strip()
 
 
-def _of_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
+def _parse_fib_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
     """Parse local addresses from /proc/net/fib_trie: `|-- ADDRESS` followed by `/LENGTH host LOCAL`."""
     address = ""
     for line in text.splitlines():
@@ -152,7 +154,7 @@ def _of_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
             yield ipaddress.IPv4Network(address + words[0], strict=False)
 
 
-def _of_table(text: str) -> Iterator[ipaddress.IPv6Network]:
+def _parse_if_inet6(text: str) -> Iterator[ipaddress.IPv6Network]:
     """Parse local addresses from /proc/net/if_inet6, where each is 32 hex digits."""
     for line in text.splitlines():
         digits = line.partition(" ")[0]
@@ -160,7 +162,7 @@ def _of_table(text: str) -> Iterator[ipaddress.IPv6Network]:
             yield ipaddress.IPv6Network(int(digits, 16))
 
 
-def _missing(
+def _missing_addresses(
     conf: Conf, node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
 ) -> Iterator[tuple[str, Diagnostic]]:
     """Yield each configured address that the node's host does not have, with its diagnostic."""
@@ -191,7 +193,7 @@ def _missing(
             )
 
 
-def _keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
+def _check_keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
     """Yield errors for missing or differing authkeys."""
     place = hosts[0].settings.authkey if hosts else ""
     for name, key in keys.items():

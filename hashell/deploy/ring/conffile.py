@@ -8,22 +8,29 @@ import shlex
 from collections.abc import Callable, Collection, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, at_once, last_line, own_of
+from hashell.client.hosts import Host, last_line, local_or_first, map_hosts
 from hashell.client.source import is_running
-from hashell.deploy.events import Tell, mark_changed, warn
+from hashell.deploy.events import ProgressCallback, mark_changed, warn
 from hashell.deploy.options import check_name
-from hashell.deploy.plan import Plan, Step, remark
-from hashell.deploy.ring.check import addresses_in, check_machines, checked, doubts, machines_of, runs_bundled
-from hashell.deploy.running import Running
+from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.ring.check import (
+    addresses_in,
+    check_machines,
+    conf_warnings,
+    hosts_in_conf,
+    runs_bundled,
+    validate_conf,
+)
+from hashell.deploy.running import LocalCluster
 from hashell.lightclass import replace
 from hashell.model.characters import check_lines
 from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.atstart import Kept, kept
+from hashell.stack.corosyncconf.atstart import RestartKeys, find_restart_keys
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.lines import decode_conf, is_portable
-from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
+from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
 
 # Reloads corosync.conf under either hashell or Corosync.
 _RELOAD = "if command -v hashell >/dev/null; then hashell corosync reload; else corosync-cfgtool -R; fi"
@@ -40,13 +47,15 @@ def check_writable(settings: NodeSettings) -> None:
         )
 
 
-def cluster_of(host: Host) -> CorosyncText | None:
+def read_cluster_conf(host: Host) -> CorosyncText | None:
     """Return the host's corosync.conf if it defines a cluster. Raises HashellError if the host is unreachable."""
     said = host.run(f"cat -- {shlex.quote(str(host.settings.corosync_conf))}").stdout
-    return cluster_in(decode_conf(said))
+    return parse_configured_cluster(decode_conf(said))
 
 
-def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = "") -> str:
+def validate_for_hosts(
+    tell: ProgressCallback, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = ""
+) -> str:
     """Return `text` if it is a usable corosync.conf on every host that it names. Raises HashellError.
 
     hosts: the cluster's hosts. before: the text being replaced.
@@ -55,17 +64,17 @@ def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str =
     new_lines = "\n".join("" if line in old else line for line in text.split("\n"))
     if suspect := next(check_lines(new_lines, where or "the new corosync.conf"), None):
         raise HashellError(suspect)
-    checked(text, where or "the new corosync.conf", bundled=runs_bundled(own.settings))
-    check_machines(tell, text, machines_of(text, hosts), addresses_in(before))
+    validate_conf(text, where or "the new corosync.conf", bundled=runs_bundled(own.settings))
+    check_machines(tell, text, hosts_in_conf(text, hosts), addresses_in(before))
     return text
 
 
-def next_step(text: str, before: str) -> str:
+def activation_hint(text: str, before: str) -> str:
     """Return a hint on how to apply a corosync.conf change: reload or restart."""
-    return restart_for(kept(before, text)) or "`corosync reload` applies it"
+    return restart_hint(find_restart_keys(before, text)) or "`corosync reload` applies it"
 
 
-def restart_for(waiting: Kept) -> str:
+def restart_hint(waiting: RestartKeys) -> str:
     """Return a hint on the restart needed for settings that a reload does not apply, or ''."""
     if waiting.together:
         return (
@@ -79,7 +88,7 @@ def restart_for(waiting: Kept) -> str:
 
 
 def plan_change(
-    tell: Tell,
+    tell: ProgressCallback,
     hosts: Sequence[Host],
     own: Host,
     work: Callable[[CorosyncEditor], object],
@@ -99,15 +108,15 @@ def plan_change(
     new = str(text)
     # An interrupted cluster-wide change may have reached only this host.
     if new == before and all(text_for(host.conf(), host, own) == new for host in (hosts if everywhere else [])):
-        return Plan([], [], endings=[remark("corosync.conf is already up to date"), *endings])
-    usable(tell, hosts, own, new, before=before)
-    for doubt in doubts(new, before):
+        return Plan([], [], endings=[note_step("corosync.conf is already up to date"), *endings])
+    validate_for_hosts(tell, hosts, own, new, before=before)
+    for doubt in conf_warnings(new, before):
         tell(doubt)
     targets = hosts if own.settings.embedded or everywhere else [own]
     further = "" if len(targets) > 1 else "`corosync push` copies it to the other nodes; "
-    then = "" if everywhere else f"; {further}{next_step(new, before)}"
-    changed = remark(f"changed on {', '.join(host.name for host in targets)}{then}")
-    return replace(copying(new, own, targets), endings=[changed, *endings], difference=_difference(before, new))
+    then = "" if everywhere else f"; {further}{activation_hint(new, before)}"
+    changed = note_step(f"changed on {', '.join(host.name for host in targets)}{then}")
+    return replace(plan_copy(new, own, targets), endings=[changed, *endings], difference=_difference(before, new))
 
 
 def _difference(before: str, text: str) -> list[str]:
@@ -116,13 +125,17 @@ def _difference(before: str, text: str) -> list[str]:
 
 
 def plan_links(
-    tell: Tell, running: Running, hosts: Sequence[Host], own: Host, work: Callable[[CorosyncEditor], object]
+    tell: ProgressCallback,
+    running: LocalCluster,
+    hosts: Sequence[Host],
+    own: Host,
+    work: Callable[[CorosyncEditor], object],
 ) -> Plan:
     """Return the plan that changes links on all hosts and reloads a running cluster. Raises HashellError."""
     return plan_change(tell, hosts, own, work, [_reload(running)] if is_running(own.settings) else [], everywhere=True)
 
 
-def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, name: str) -> Plan:
+def plan_name(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], own: Host, name: str) -> Plan:
     """Return the plan that renames the cluster in corosync.conf and the CIB. Raises HashellError."""
     check_name(name)
     endings = [
@@ -132,12 +145,12 @@ def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, na
             idempotent=True,
         ),
         _reload(running),
-        remark(f"the cluster is named {name}; the membership layer uses the new name after its next start"),
+        note_step(f"the cluster is named {name}; the membership layer uses the new name after its next start"),
     ]
     return plan_change(tell, hosts, own, lambda text: text.set("totem.cluster_name", name), endings, everywhere=True)
 
 
-def _reload(running: Running) -> Step:
+def _reload(running: LocalCluster) -> Step:
     return Step("reload corosync.conf", lambda _: running.reload_ring(), idempotent=True)
 
 
@@ -148,7 +161,7 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
     """
     names = CorosyncText(text).names()
     others = [host for host in targets if host.name != origin and not host.settings.embedded]
-    for host, theirs in zip(others, at_once(others, cluster_of)):
+    for host, theirs in zip(others, map_hosts(others, read_cluster_conf)):
         if theirs is None:
             continue
         if origin in names and origin not in theirs.names():
@@ -170,23 +183,23 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
 
 def check_one_cluster(hosts: Sequence[Host]) -> None:
     """Raise HashellError unless all hosts are reachable and agree with this host's node list."""
-    own = own_of(hosts)
+    own = local_or_first(hosts)
     check_current(own.conf(), own.name, hosts)
 
 
-def copying(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
+def plan_copy(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
     """Return the plan that copies corosync.conf from `own` to all `targets` or none. Raises HashellError."""
-    return Plan(targets if len(targets) > 1 else [], [writing(text, own, targets, force=force)])
+    return Plan(targets if len(targets) > 1 else [], [write_step(text, own, targets, force=force)])
 
 
-def writing(
+def write_step(
     text: str, own: Host, targets: Sequence[Host], leaving: Collection[str] = (), *, force: bool = False
 ) -> Step:
     """Return the step that writes corosync.conf to `targets`. Raises HashellError if it is stale, unless forced."""
     if not force:
         check_current(text, own.name, targets, leaving)
 
-    def do(tell: Tell) -> None:
+    def do(tell: ProgressCallback) -> None:
         for host in targets:
             if host.update(host.settings.corosync_conf, encode_text(text_for(text, own, host))):
                 mark_changed(tell)
@@ -214,7 +227,7 @@ def check_encoding(host: Host, data: bytes) -> None:
         )
 
 
-def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
+def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
     """Raise HashellError if any host's current corosync.conf would fail a start or reload.
 
     known: (node, address) pairs already in use, which may be missing on their host.
@@ -227,7 +240,7 @@ def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, 
             continue
         check_encoding(host, data)
         text = decode_conf(data)
-        checked(text, f"{host.name}: corosync.conf", bundled=runs_bundled(host.settings))
+        validate_conf(text, f"{host.name}: corosync.conf", bundled=runs_bundled(host.settings))
         check_machines(tell, text, [host], known)
 
 

@@ -6,23 +6,23 @@ import os
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, all_hosts, at_once
-from hashell.deploy.ring.conffile import cluster_of
+from hashell.client.hosts import Host, all_hosts, map_hosts
+from hashell.deploy.ring.conffile import read_cluster_conf
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
 
 # Seconds to wait for the other nodes. Short, because a lone node usually cannot reach them.
-_PATIENCE = 3.0
+_TIMEOUT_SECONDS = 3.0
 
 
-def removal(hosts: Sequence[Host]) -> Warned | None:
+def detect_removal(hosts: Sequence[Host]) -> Warned | None:
     """Return a warning if the other nodes no longer list this one; None if one does or none responds."""
     own = next((host for host in hosts if host.local), None)
     if own is None or own.settings.embedded or os.geteuid():
         return None
-    others = [replace(host, seconds=_PATIENCE) for host in hosts if host is not own]
-    found = [text for text in at_once(others, _cluster) if text is not None]
+    others = [replace(host, seconds=_TIMEOUT_SECONDS) for host in hosts if host is not own]
+    found = [text for text in map_hosts(others, _cluster) if text is not None]
     name = CorosyncText(own.conf()).cluster
     if not found or any(text.cluster != name or own.name in text.names() for text in found):
         return None
@@ -33,16 +33,16 @@ def removal(hosts: Sequence[Host]) -> Warned | None:
     )
 
 
-def removal_here(environ: dict[str, str]) -> Warned | None:
+def detect_local_removal(environ: dict[str, str]) -> Warned | None:
     """Return a warning if this node was removed from the cluster that `environ` selects."""
     try:
-        return removal(all_hosts(environ))
+        return detect_removal(all_hosts(environ))
     except HashellError:
         return None
 
 
 def _cluster(host: Host) -> CorosyncText | None:
     try:
-        return cluster_of(host)
+        return read_cluster_conf(host)
     except HashellError:
         return None

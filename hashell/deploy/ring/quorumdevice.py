@@ -7,15 +7,15 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, other_host, own_of
-from hashell.deploy.events import Tell, note
-from hashell.deploy.lock import locked
-from hashell.deploy.machines.addresses import is_served
-from hashell.deploy.node import on_machines
-from hashell.deploy.plan import Plan, Step, carry_out
+from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.lock import lock_node_list
+from hashell.deploy.machines.addresses import is_port_open
+from hashell.deploy.node import control_nodes
+from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import certificates, conffile
-from hashell.deploy.ring.check import checked, machines_of
-from hashell.deploy.running import Running
+from hashell.deploy.ring.check import hosts_in_conf, validate_conf
+from hashell.deploy.running import LocalCluster
 from hashell.deploy.transaction import uninterrupted
 from hashell.model.commandcodes import ExitCode
 from hashell.stack.corosyncconf.editor import CorosyncEditor
@@ -28,28 +28,32 @@ _POLL_SECONDS = 0.25
 
 
 def add(
-    tell: Tell, running: Running, hosts: Sequence[Host], net: Mapping[str, str], heuristics: Mapping[str, str]
+    tell: ProgressCallback,
+    running: LocalCluster,
+    hosts: Sequence[Host],
+    net: Mapping[str, str],
+    heuristics: Mapping[str, str],
 ) -> ExitCode:
     """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off."""
-    with locked(tell, _machines(hosts)):
-        hosts = machines_of(own_of(hosts).conf(), hosts)  # others may have joined meanwhile
-        carry_out(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), tell)
-    return _put_into_force(tell, running, hosts, f"the quorum device at {net['host']} is configured")
+    with lock_node_list(tell, _require_real_hosts(hosts)):
+        hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
+        execute_plan(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), tell)
+    return _restart_if_idle(tell, running, hosts, f"the quorum device at {net['host']} is configured")
 
 
 def strip_login(net: Mapping[str, str]) -> dict[str, str]:
     """Return the device's settings for corosync.conf, which takes the server without the user of USER@HOST."""
-    return {**net, "host": other_host(net["host"]).name}
+    return {**net, "host": parse_ssh_host(net["host"]).name}
 
 
-def remove(tell: Tell, running: Running, hosts: Sequence[Host]) -> ExitCode:
-    with locked(tell, _machines(hosts)):
-        hosts = machines_of(own_of(hosts).conf(), hosts)
-        carry_out(plan(hosts, CorosyncEditor.remove_device), tell)
-    return _put_into_force(tell, running, hosts, "the quorum device is removed")
+def remove(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host]) -> ExitCode:
+    with lock_node_list(tell, _require_real_hosts(hosts)):
+        hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)
+        execute_plan(plan(hosts, CorosyncEditor.remove_device), tell)
+    return _restart_if_idle(tell, running, hosts, "the quorum device is removed")
 
 
-def _machines(hosts: Sequence[Host]) -> Sequence[Host]:
+def _require_real_hosts(hosts: Sequence[Host]) -> Sequence[Host]:
     if hosts[0].settings.embedded:
         raise failed(
             "an embedded cluster cannot have a quorum device",
@@ -64,16 +68,16 @@ def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Map
 
     net: the settings of a new device.
     """
-    text = CorosyncEditor(own_of(hosts).conf())
+    text = CorosyncEditor(local_or_first(hosts).conf())
     work(text)
-    new = checked(str(text), bundled=True)
+    new = validate_conf(str(text), bundled=True)
     for host in hosts:
         host.run("true")
-    certified = [] if net is None else [certification(hosts, net, text.cluster)]
-    return Plan(hosts, [*certified, conffile.writing(new, own_of(hosts), hosts)])
+    certified = [] if net is None else [server_setup_step(hosts, net, text.cluster)]
+    return Plan(hosts, [*certified, conffile.write_step(new, local_or_first(hosts), hosts)])
 
 
-def _put_into_force(tell: Tell, running: Running, hosts: Sequence[Host], done: str) -> ExitCode:
+def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], done: str) -> ExitCode:
     """Restart the cluster to apply a quorum device change, or only advise a restart if resources are running."""
     names = ", ".join(h.name for h in hosts)
     if not running.is_idle():
@@ -82,13 +86,13 @@ def _put_into_force(tell: Tell, running: Running, hosts: Sequence[Host], done: s
     note(tell, f"{done} on {names}; no resource runs, so the cluster is restarted")
     with uninterrupted():
         conffile.check_files(tell, hosts)
-        on_machines(tell, "restart", hosts)
+        control_nodes(tell, "restart", hosts)
     return running.settle()
 
 
-def configured(hosts: Sequence[Host]) -> CorosyncText:
+def require_device(hosts: Sequence[Host]) -> CorosyncText:
     """Return the local corosync.conf. Raises HashellError if it has no quorum device."""
-    text = CorosyncText(own_of(hosts).conf())
+    text = CorosyncText(local_or_first(hosts).conf())
     if not text.get("quorum.device.model"):
         raise failed(
             "there is no quorum device",
@@ -100,8 +104,8 @@ def configured(hosts: Sequence[Host]) -> CorosyncText:
 
 def server_status(hosts: Sequence[Host]) -> str:
     """Return the quorum server's status report for this cluster. Raises HashellError."""
-    text = configured(hosts)
-    server = other_host(text.value("quorum.device.net.host"))
+    text = require_device(hosts)
+    server = parse_ssh_host(text.value("quorum.device.net.host"))
     result = server.run(f"corosync-qnetd-tool -lv -c {shlex.quote(text.cluster)}")
     if result.returncode:
         raise failed(
@@ -112,27 +116,27 @@ def server_status(hosts: Sequence[Host]) -> str:
     return result.stdout.decode("utf-8", "replace").rstrip("\n")
 
 
-def certification(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
+def server_setup_step(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
     """Return the step that starts the quorum server and has it sign the nodes' certificate."""
-    server = other_host(net["host"], hosts[0].settings)
+    server = parse_ssh_host(net["host"], hosts[0].settings)
 
-    def do(tell: Tell) -> None:
-        _serve(tell, server, int(net.get("port", _PORT)))
+    def do(tell: ProgressCallback) -> None:
+        _ensure_server_running(tell, server, int(net.get("port", _PORT)))
         if net["tls"] != "off":
-            certificates.give(hosts, certificates.issue(server, cluster))
+            certificates.distribute(hosts, certificates.issue(server, cluster))
 
     return Step(f"start {_SERVICE} on {server.name} if it does not run, and have it sign a certificate", do)
 
 
-def _serve(tell: Tell, server: Host, port: int) -> None:
+def _ensure_server_running(tell: ProgressCallback, server: Host, port: int) -> None:
     """Start corosync-qnetd if needed. Without it, the device raises the expected votes but casts none."""
-    if is_served(server.name, port):
+    if is_port_open(server.name, port):
         return
     result = server.run(f"systemctl enable --now {_SERVICE}")
     deadline = time.monotonic() + _SERVER_SECONDS
-    while not result.returncode and not is_served(server.name, port) and time.monotonic() < deadline:
+    while not result.returncode and not is_port_open(server.name, port) and time.monotonic() < deadline:
         time.sleep(_POLL_SECONDS)
-    if not is_served(server.name, port):
+    if not is_port_open(server.name, port):
         reason = f": {last_line(result.stderr)}" if result.returncode else f": cannot connect to port {port}"
         raise failed(
             f"{_SERVICE} does not run on {server.name}{reason}",

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, at_once, own_of
-from hashell.deploy.ring.conffile import cluster_of
+from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.deploy.ring.conffile import read_cluster_conf
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -17,10 +17,10 @@ from hashell.stack.corosyncconf.text import CorosyncText
 _SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"
 
 
-def unlike(hosts: Sequence[Host]) -> Warned | None:
+def detect_conf_drift(hosts: Sequence[Host]) -> Warned | None:
     """Return a warning if a reachable host's corosync.conf differs from the local one. Raises HashellError."""
-    own = _shared(CorosyncText(own_of(hosts).conf()))
-    texts = zip(hosts, at_once(hosts, _cluster))
+    own = _shared(CorosyncText(local_or_first(hosts).conf()))
+    texts = zip(hosts, map_hosts(hosts, _cluster))
     others = [host.name for host, text in texts if text is not None and _shared(text) != own]
     if not others:
         return None
@@ -42,6 +42,6 @@ def _shared(text: CorosyncText) -> list[tuple[str, list[tuple[str, str]]]]:
 
 def _cluster(host: Host) -> CorosyncText | None:
     try:
-        return cluster_of(host)
+        return read_cluster_conf(host)
     except HashellError:
         return None

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.deploy.events import Tell, warn
-from hashell.deploy.running import Running, cluster_property
+from hashell.deploy.events import ProgressCallback, warn
+from hashell.deploy.running import LocalCluster, cluster_property
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
@@ -30,7 +30,7 @@ def fencing_devices(cib: etree._Element) -> list[etree._Element]:
     return [each for each in find_fence_primitives(query) if query.agent(each).type == _AGENT]
 
 
-def unheld(running: Running) -> list[str]:
+def devices_without_target_role(running: LocalCluster) -> list[str]:
     """Return the IDs of the fence_sbd devices that have no explicit target-role."""
     found = Cib(running.ask(lambda cluster: cluster.cib()))
     return [
@@ -40,7 +40,7 @@ def unheld(running: Running) -> list[str]:
     ]
 
 
-def hold(running: Running, names: Sequence[str]) -> None:
+def hold(running: LocalCluster, names: Sequence[str]) -> None:
     """Stop the fence devices `names`, so that they cannot report a node as fenced until `release`."""
 
     def work(cib: Cib) -> None:
@@ -51,7 +51,7 @@ def hold(running: Running, names: Sequence[str]) -> None:
         running.ask(lambda cluster: cluster.change(work))
 
 
-def release(running: Running, held: Sequence[str]) -> None:
+def release(running: LocalCluster, held: Sequence[str]) -> None:
     def work(cib: Cib) -> None:
         for name in held:
             if values.find_pair(cib.resource(name), "meta_attributes", "target-role") is not None:  # set by `hold`
@@ -61,7 +61,7 @@ def release(running: Running, held: Sequence[str]) -> None:
         running.ask(lambda cluster: cluster.change(work))
 
 
-def configure(running: Running, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
+def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
     """Create or update the fence_sbd device for `disks`, and raise stonith-timeout if it is too short.
 
     ring: seconds needed to exclude a lost node. race: the maximum random fencing delay, in seconds.
@@ -98,7 +98,7 @@ def _set_race(cib: Cib, name: str, race: int) -> None:
         values.delete_parameter(cib, name, _DELAY)
 
 
-def take_out_devices(tell: Tell, running: Running) -> None:
+def delete_devices(tell: ProgressCallback, running: LocalCluster) -> None:
     """Delete the fencing devices that use sbd. Disable fencing only if no other device or watchdog fencing remains.
 
     With fencing enabled and no way to fence, no resource would start.
@@ -127,7 +127,7 @@ def take_out_devices(tell: Tell, running: Running) -> None:
         )
 
 
-def set_crashdump(running: Running, *, wanted: bool) -> None:
+def set_crashdump(running: LocalCluster, *, wanted: bool) -> None:
     """Set or remove the `crashdump` parameter on all fence_sbd devices."""
 
     def work(cib: Cib) -> None:

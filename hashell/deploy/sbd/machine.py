@@ -10,7 +10,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.machines.unit import UNIT
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
@@ -46,7 +46,7 @@ _RUNNING_UNIT = f"for unit in {UNIT} pacemaker.service; do systemctl is-active -
 _ENDED = 'case "$(systemctl show -p ActiveState --value sbd.service)" in inactive|failed) ;; *) exit 1;; esac'
 
 # Prints a disk's device number, size, mounts, partitions, signatures, and SBD slots and header.
-_LOOK = """
+_INSPECT_SCRIPT = """
 test -b {disk} || exit 9
 stat -Lc 'number %t:%T' {disk}
 echo "size $(blockdev --getsize64 {disk})"
@@ -70,13 +70,13 @@ class Disk:
     slots: tuple[str, ...]  #: nodes that use it for sbd
 
 
-def quoted(*words: str) -> str:
+def shell_quote(*words: str) -> str:
     return " ".join(shlex.quote(word) for word in words)
 
 
-def look(host: Host, path: str) -> Disk:
+def inspect_disk(host: Host, path: str) -> Disk:
     """Inspect a disk on `host`. Raises HashellError if it is not a block device."""
-    result = host.run(_LOOK.format(disk=shlex.quote(path)))
+    result = host.run(_INSPECT_SCRIPT.format(disk=shlex.quote(path)))
     if result.returncode == 9:
         raise failed(
             f"{host.name}: {path} is not a block device",
@@ -123,7 +123,7 @@ def check_programs(hosts: Sequence[Host]) -> None:
 
 def check_watchdog(host: Host, device: str, driver: str) -> str:
     """Return the watchdog driver to load on `host`, or '' if none is needed. Raises HashellError."""
-    there = f"test -e {quoted(device)} -a ! -f {quoted(device)} -a ! -d {quoted(device)}"
+    there = f"test -e {shell_quote(device)} -a ! -f {shell_quote(device)} -a ! -d {shell_quote(device)}"
     if device == "/dev/null":
         raise failed(
             "without a watchdog a node that hangs is not reset",
@@ -134,7 +134,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
         return ""
     wanted = driver or (SOFTDOG if device == WATCHDOG else "")
     loaded = f"grep -q '^{wanted.replace('-', '_')} ' /proc/modules && {there}"
-    if wanted and (host.run(loaded).returncode == 0 or host.run(f"modprobe -n {quoted(wanted)}").returncode == 0):
+    if wanted and (host.run(loaded).returncode == 0 or host.run(f"modprobe -n {shell_quote(wanted)}").returncode == 0):
         return wanted
     what = f"no module {driver}" if driver else f"no watchdog {device}"
     raise failed(
@@ -147,7 +147,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
 
 def load_driver(host: Host, driver: str) -> None:
     """Load a watchdog driver now and at every boot. Raises HashellError."""
-    result = host.run(f"modprobe {quoted(driver)}")
+    result = host.run(f"modprobe {shell_quote(driver)}")
     if result.returncode:
         raise failed(
             f"{host.name}: modprobe {driver}: {last_line(result.stderr)}",
@@ -162,8 +162,8 @@ def load_driver(host: Host, driver: str) -> None:
 
 def create(host: Host, path: str, timeouts: Timeouts) -> str:
     """Initialize a disk for SBD and return its UUID. Raises HashellError."""
-    result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} {timeouts.options()} create")
-    header = look(host, path).header if result.returncode == 0 else None
+    result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} {timeouts.options()} create")
+    header = inspect_disk(host, path).header if result.returncode == 0 else None
     if header is None:
         raise failed(
             f"{host.name}: {path} cannot be initialised: {last_line(result.stderr)}",
@@ -175,30 +175,30 @@ def create(host: Host, path: str, timeouts: Timeouts) -> str:
 
 def dump(host: Host, path: str) -> str:
     """Return the output of `sbd dump` for a disk."""
-    said = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} dump").stdout
+    said = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} dump").stdout
     return said.decode("utf-8", "replace").rstrip()
 
 
 def save(host: Host, path: str) -> bytes:
     """Read the part of a disk that `create` overwrites."""
-    return host.run(f"dd if={quoted(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
+    return host.run(f"dd if={shell_quote(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
 
 
 def restore(host: Host, path: str, data: bytes) -> None:
-    host.run(f"dd of={quoted(path)} oflag=direct iflag=fullblock bs=4096 conv=notrunc,fsync", data)
+    host.run(f"dd of={shell_quote(path)} oflag=direct iflag=fullblock bs=4096 conv=notrunc,fsync", data)
 
 
-def free(host: Host, path: str, names: Sequence[str]) -> None:
+def free_slots(host: Host, path: str, names: Sequence[str]) -> None:
     """Free the slots of permanently removed nodes by zeroing each slot sector and the mailbox after it.
 
     See docs/reference/sbd.md 1.2.
     """
-    listed = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} list").stdout.decode("utf-8", "replace")
+    listed = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} list").stdout.decode("utf-8", "replace")
     gone = {name.lower() for name in names}
     for number, name in re.findall(r"^(\d+)\t([^\t]+)\t", listed, re.MULTILINE):
         if name.lower() in gone:
             host.run(
-                f"dd if=/dev/zero of={quoted(path)} bs=$(blockdev --getss {quoted(path)}) "
+                f"dd if=/dev/zero of={shell_quote(path)} bs=$(blockdev --getss {shell_quote(path)}) "
                 f"seek={1 + 2 * int(number)} count=2 oflag=direct conv=notrunc,fsync"
             )
 
@@ -229,7 +229,7 @@ def read_settings(host: Host) -> bytes | None:
     return host.read_optional(locate_settings(host))
 
 
-def files_of(host: Host) -> Files:
+def read_config(host: Host) -> Files:
     return Files(read_settings(host), host.run(f"test -e {WITH_SBD}").returncode == 0)
 
 
@@ -250,7 +250,7 @@ def install(host: Host, settings: str, delay: int) -> None:
         )
 
 
-def disable_if_unconfigured(tell: Tell, host: Host) -> None:
+def disable_if_unconfigured(tell: ProgressCallback, host: Host) -> None:
     """Disable an sbd that has neither a disk nor a watchdog, before a node starts for the first time.
 
     Debian enables sbd when it is installed. The node then requires it, and would fail to start with it.
@@ -280,7 +280,7 @@ def uninstall(host: Host, *, keep: bool = True) -> None:
     )
 
 
-def put_back(host: Host, before: Files) -> None:
+def restore_config(host: Host, before: Files) -> None:
     """Restore a host's previous SBD configuration."""
     if not before.enabled:
         uninstall(host, keep=False)

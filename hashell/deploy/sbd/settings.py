@@ -58,7 +58,7 @@ class Timeouts:
 
 
 #: With a quorum device, which may take 30 s to vote, during which a node has no quorum (docs/internals/timing.md).
-SLOW_VOTES = Timeouts(watchdog=35, msgwait=85)
+QDEVICE_TIMEOUTS = Timeouts(watchdog=35, msgwait=85)
 
 
 @dataclass(frozen=True)
@@ -93,7 +93,7 @@ def unit_seconds(delay: int) -> int:
     return _UNIT_SECONDS + delay
 
 
-def chosen_devices(words: list[str]) -> tuple[str, ...]:
+def parse_devices(words: list[str]) -> tuple[str, ...]:
     """Parse the SBD device arguments. Raises HashellError for too many, relative or duplicate paths."""
     devices = split_devices(words)
     if len(devices) > MAX_DEVICES:

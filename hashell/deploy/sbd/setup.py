@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.sbd import machine
-from hashell.deploy.sbd.settings import MAX_DEVICES, SLOW_VOTES, TIMEOUTS, Timeouts, chosen_devices
+from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.characters import check_lines
 from hashell.model.decoding import decode_text
@@ -36,8 +36,13 @@ class Setup:
         return Variables(self.settings).devices
 
 
-def new(
-    tell: Tell, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, quorum_device: bool = False
+def new_setup(
+    tell: ProgressCallback,
+    hosts: Sequence[Host],
+    devices: Sequence[str],
+    watchdog: str = "",
+    *,
+    quorum_device: bool = False,
 ) -> Setup:
     """Return a new setup for `devices`; `watchdog` is a device or a driver name. Raises HashellError.
 
@@ -55,22 +60,22 @@ def new(
     variables.set("SBD_PACEMAKER", "yes")
     for warning in check_lines(str(variables), f"{hosts[0].name}: sbd settings", refuse=False):
         tell(warning)
-    setup = Setup(str(variables), SLOW_VOTES if quorum_device else Timeouts())
-    return with_watchdog(hosts, look_at(tell, hosts, devices, setup), watchdog)
+    setup = Setup(str(variables), QDEVICE_TIMEOUTS if quorum_device else Timeouts())
+    return with_watchdog(hosts, inspect_disks(tell, hosts, devices, setup), watchdog)
 
 
-def new_of_running(
-    tell: Tell, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, force: bool = False
+def new_setup_for_running_cluster(
+    tell: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, force: bool = False
 ) -> Setup:
     """Return a new setup for a running cluster. Raises HashellError if it uses other disks, unless forced."""
-    old = Variables(of_cluster(hosts[0])).devices
+    old = Variables(read_active_settings(hosts[0])).devices
     if old and set(old) != set(devices) and not force:
         raise failed(
             f"this cluster uses sbd with {', '.join(old)} already",
             "sbd device add DEVICE adds one; `hashell -F cluster init sbd -s DEVICE` replaces the disks",
             reason="already-configured",
         )
-    return new(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
+    return new_setup(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
@@ -83,7 +88,7 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
     return replace(setup, settings=str(variables), drivers={name: d for name, d in drivers.items() if d})
 
 
-def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:
+def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:
     """Inspect `devices` and return `setup` with the applicable timeouts and the disks to initialize.
 
     Raises HashellError for an unusable disk.
@@ -94,7 +99,7 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
     kept: dict[str, Timeouts] = {}
     numbers: dict[str, str] = {}
     for path in devices:
-        seen = {host.name: machine.look(host, path) for host in hosts}
+        seen = {host.name: machine.inspect_disk(host, path) for host in hosts}
         own = seen[hosts[0].name]
         if own.number in numbers:
             raise failed(
@@ -141,10 +146,10 @@ def _check_shared(seen: Mapping[str, machine.Disk]) -> None:
     for name, disk in others:
         same = disk.header == first[1].header and disk.content == first[1].content and disk.size == first[1].size
         if not same:
-            raise not_shared(disk.path, first[0], name)
+            raise disk_differs_error(disk.path, first[0], name)
 
 
-def not_shared(path: str, one: str, other: str) -> HashellError:
+def disk_differs_error(path: str, one: str, other: str) -> HashellError:
     return failed(
         f"{path} is not the same disk on {one} and {other}",
         "use a path that is the same on all nodes: /dev/disk/by-id/…",
@@ -157,34 +162,34 @@ def has_quorum_device(host: Host) -> bool:
     return bool(CorosyncText(text).get("quorum.device.model"))
 
 
-def of_cluster(contact: Host) -> str:
+def read_active_settings(contact: Host) -> str:
     """Return a node's sbd settings, or '' if it does not use disk-based SBD."""
-    files = machine.files_of(contact)
+    files = machine.read_config(contact)
     text = decode_text(files.settings or b"")
     uses = files.enabled or contact.run("systemctl is-active -q sbd").returncode == 0
     return text if uses and Variables(text).devices else ""
 
 
-def of_joining(contact: Host, here: Host) -> Setup | None:
+def setup_for_joining_host(contact: Host, here: Host) -> Setup | None:
     """Return the SBD setup for a joining host, or None if the cluster does not use SBD. Raises HashellError."""
-    settings = of_cluster(contact)
+    settings = read_active_settings(contact)
     if not settings:
         return None
     machine.check_programs([here])
     for path in Variables(settings).devices:
-        theirs = machine.look(contact, path)
+        theirs = machine.inspect_disk(contact, path)
         if theirs.header is None:
             raise failed(
                 f"{contact.name}: {path} is not readable for sbd",
                 "repair it first: sbd status there",
                 reason="sbd-disk-unusable",
             )
-        _check_shared({contact.name: theirs, here.name: machine.look(here, path)})
+        _check_shared({contact.name: theirs, here.name: machine.inspect_disk(here, path)})
         timeouts = theirs.header.timeouts
     return with_watchdog([here], Setup(settings, timeouts), "")
 
 
-def settings_of(hosts: Sequence[Host]) -> Variables:
+def require_settings(hosts: Sequence[Host]) -> Variables:
     """Read sbd's settings from the first (local) host. Raises HashellError if no disk is configured."""
     settings = Variables(decode_text(machine.read_settings(hosts[0]) or b""))
     if not settings.devices:
@@ -199,12 +204,12 @@ def settings_of(hosts: Sequence[Host]) -> Variables:
 # -- changes of a set-up -----------------------------------------------------------------------------------------
 
 
-def present(hosts: Sequence[Host]) -> Setup:
+def current_setup(hosts: Sequence[Host]) -> Setup:
     """Return the current setup, with the timeouts of the first readable disk on `hosts[0]`. Raises HashellError."""
-    settings = settings_of(hosts)
+    settings = require_settings(hosts)
     for path in settings.devices:
         try:
-            header = machine.look(hosts[0], path).header
+            header = machine.inspect_disk(hosts[0], path).header
         except HashellError:
             continue
         if header is not None:
@@ -216,7 +221,9 @@ def present(hosts: Sequence[Host]) -> Setup:
     )
 
 
-def with_values(tell: Tell, hosts: Sequence[Host], setup: Setup, values: Mapping[str, str], *, force: bool) -> Setup:
+def with_values(
+    tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, values: Mapping[str, str], *, force: bool
+) -> Setup:
     """Return `setup` with the `sbd configure` values applied: timeouts, watchdog, crash dump. Raises HashellError."""
     if WATCHDOG_DEVICE in values:
         setup = with_watchdog(hosts, setup, values[WATCHDOG_DEVICE])
@@ -227,7 +234,9 @@ def with_values(tell: Tell, hosts: Sequence[Host], setup: Setup, values: Mapping
     return with_crashdump(hosts, setup, int(values[CRASHDUMP])) if CRASHDUMP in values else setup
 
 
-def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapping[str, int], *, force: bool) -> Setup:
+def with_timeouts(
+    tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, seconds: Mapping[str, int], *, force: bool
+) -> Setup:
     """Return `setup` with changed timeouts, which reinitializes all disks. Raises HashellError.
 
     force: accept unsafe timeouts, and disks that other nodes use.
@@ -247,7 +256,7 @@ def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapp
         )
     names = {host.name.lower() for host in hosts}
     for path in setup.devices:
-        others = [slot for slot in machine.look(hosts[0], path).slots if slot.lower() not in names]
+        others = [slot for slot in machine.inspect_disk(hosts[0], path).slots if slot.lower() not in names]
         if others and not force:
             raise failed(
                 f"{path} is used by {', '.join(others)} too, whose sbd would lose it for some seconds",
@@ -257,18 +266,18 @@ def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapp
     return replace(setup, timeouts=timeouts, fresh=setup.devices)
 
 
-def with_disks(tell: Tell, hosts: Sequence[Host], setup: Setup, added: Sequence[str]) -> Setup:
+def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, added: Sequence[str]) -> Setup:
     """Return `setup` with disks added. Raises HashellError for an unusable disk."""
     known = {_number(hosts[0], path): path for path in setup.devices}
     for path in added:
-        if twice := known.get(machine.look(hosts[0], path).number):
+        if twice := known.get(machine.inspect_disk(hosts[0], path).number):
             raise failed(
                 f"sbd uses {path} already{f', as {twice}' * (twice != path)}",
                 "name another disk",
                 reason="already-configured",
             )
-    devices = chosen_devices([*setup.devices, *added])
-    seen = look_at(tell, hosts, added, setup)
+    devices = parse_devices([*setup.devices, *added])
+    seen = inspect_disks(tell, hosts, added, setup)
     if seen.timeouts != setup.timeouts:
         raise failed(
             "that disk is used by other nodes with other timeouts",
@@ -280,12 +289,12 @@ def with_disks(tell: Tell, hosts: Sequence[Host], setup: Setup, added: Sequence[
 
 def _number(host: Host, path: str) -> str:
     try:
-        return machine.look(host, path).number
+        return machine.inspect_disk(host, path).number
     except HashellError:
         return path
 
 
-def without_disks(tell: Tell, setup: Setup, removed: Sequence[str]) -> Setup:
+def without_disks(tell: ProgressCallback, setup: Setup, removed: Sequence[str]) -> Setup:
     """Return `setup` with disks removed. Raises HashellError."""
     if unknown := [path for path in removed if path not in setup.devices]:
         raise failed(
@@ -301,7 +310,7 @@ def without_disks(tell: Tell, setup: Setup, removed: Sequence[str]) -> Setup:
     return _with_devices(tell, setup, devices)
 
 
-def _with_devices(tell: Tell, setup: Setup, devices: Sequence[str]) -> Setup:
+def _with_devices(tell: ProgressCallback, setup: Setup, devices: Sequence[str]) -> Setup:
     if len(devices) == MAX_DEVICES - 1:
         warn(tell, "with two disks, fencing must write to both, so it fails if either is lost", "use one, or three")
     return _with_values(setup, SBD_DEVICE=";".join(devices))

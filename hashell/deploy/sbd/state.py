@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, at_once
+from hashell.client.hosts import Host, map_hosts
 from hashell.deploy.sbd import machine
 from hashell.deploy.sbd.fencing import fencing_devices
 from hashell.deploy.sbd.machine import Disk
@@ -52,15 +52,15 @@ class State:
     problems: Sequence[Warned]
 
 
-def look(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> State:
+def collect_status(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> State:
     """Collect the SBD status of all nodes and disks. `hosts[0]` must be the local host."""
     question = _ASK.format(device=shlex.quote(settings.get("SBD_WATCHDOG_DEV", machine.WATCHDOG)))
-    nodes = at_once(hosts, lambda host: _node(host, question))
+    nodes = map_hosts(hosts, lambda host: _node(host, question))
     devices = fencing_devices(cib)
     lost: list[Warned] = []
     disks = [disk for path in settings.devices if (disk := _disk(hosts[0], path, lost)) is not None]
     again = f"cluster init sbd -s '{';'.join(settings.devices)}' sets it up again"
-    problems = [*_of_nodes(nodes, disks), *_of_devices(devices)]
+    problems = [*_node_problems(nodes, disks), *_device_problems(devices)]
     return State(
         nodes,
         [disk for disk in disks if disk.header is not None],
@@ -80,7 +80,7 @@ def _node(host: Host, question: str) -> Node:
 def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
     """Inspect a disk, or return None if it is missing. Problems are appended to `lost`."""
     try:
-        disk = machine.look(host, path)
+        disk = machine.inspect_disk(host, path)
     except HashellError as error:
         lost.append(
             Warned(message=error.diagnostics[0].text(), hint=f"if it is gone for good: sbd device remove {path}")
@@ -96,7 +96,7 @@ def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
     return disk
 
 
-def _of_nodes(nodes: Sequence[Node], disks: Sequence[Disk]) -> list[str]:
+def _node_problems(nodes: Sequence[Node], disks: Sequence[Disk]) -> list[str]:
     return [
         *(
             f"{node.name}: sbd is not running, so fencing through the disk would not reset the node"
@@ -113,7 +113,7 @@ def _of_nodes(nodes: Sequence[Node], disks: Sequence[Disk]) -> list[str]:
     ]
 
 
-def _of_devices(devices: Sequence[etree._Element]) -> list[str]:
+def _device_problems(devices: Sequence[etree._Element]) -> list[str]:
     if not devices:
         return ["no fencing device uses the disks"]
     return [

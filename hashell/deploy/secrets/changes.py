@@ -19,8 +19,8 @@ from hashell.client.secrets.files import Copy, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.nodes import Nodes
 from hashell.client.secrets.update import Update
-from hashell.deploy.events import Tell, note, warn
-from hashell.deploy.lock import locked
+from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.lock import lock_node_list
 from hashell.deploy.secrets.parameter import Parameter
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib
@@ -45,7 +45,7 @@ class ClusterSecrets:
         self,
         connection: Connection,
         settings: NodeSettings,
-        tell: Tell,
+        tell: ProgressCallback,
         *,
         skip_unreachable: bool = False,
         force: bool = False,
@@ -182,10 +182,10 @@ class ClusterSecrets:
         """Exclude other changes of secrets, and joins: a joining node would miss a concurrent change."""
         if self._settings.embedded:
             path = self._settings.state_dir.parent.parent / "secrets.lock"
-            return locked(self._tell, all_hosts(self._connection.environ()), str(path))
+            return lock_node_list(self._tell, all_hosts(self._connection.environ()), str(path))
         if in_cluster(self._settings):
-            return locked(self._tell, all_hosts(self._connection.environ()))
-        return locked(self._tell, list(Nodes.find(self._read_cib(), self._settings).members.values()))
+            return lock_node_list(self._tell, all_hosts(self._connection.environ()))
+        return lock_node_list(self._tell, list(Nodes.find(self._read_cib(), self._settings).members.values()))
 
     def _read_cib(self) -> Element:
         return self._connection.run(self._connection.cluster().newest())

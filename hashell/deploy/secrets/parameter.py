@@ -11,7 +11,7 @@ from hashell.lightclass import dataclass
 from hashell.model.cibsecrets import Secret, effective_pairs, find_owner, required_secrets
 from hashell.model.query import CibQuery
 from hashell.model.secrets import PLACEHOLDER
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 
 Element = etree._Element
 _TAG = "instance_attributes"
@@ -80,7 +80,7 @@ class Parameter:
     def assign(self, cib: Cib, value: str) -> None:
         """Set the value on the owner. Raises HashellError."""
         owner, pairs = self.require_owner(cib), self.find_pairs(cib.root)
-        if representable(value) != value:
+        if replace_invalid_xml(value) != value:
             raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret", reason="invalid-secret")
         if pairs and self.is_secret(cib.root):  # plain values under other rules stay
             pairs = [pair for pair in pairs if pair.get("value") == PLACEHOLDER]

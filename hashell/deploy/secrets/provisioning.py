@@ -12,7 +12,7 @@ from hashell.client.hosts import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.nodes import Nodes
-from hashell.deploy.events import Tell, warn
+from hashell.deploy.events import ProgressCallback, warn
 from hashell.deploy.plan import Step
 from hashell.model.cibsecrets import Secret
 from hashell.model.xmltext import parse
@@ -38,7 +38,7 @@ def plan_provisioning(
     """Return the step that copies secrets from the members to `target`, or no step if there are no secrets."""
     former: dict[Secret, Copy] = {}
 
-    def copy(tell: Tell) -> None:
+    def copy(tell: ProgressCallback) -> None:
         nodes = Nodes(target.settings, {member.name: member for member in members}, {})
         inventory = Inventory(cib, nodes, dict.fromkeys(secrets, tuple(nodes.members)))
         copies = {}

@@ -25,7 +25,7 @@ def set_node_attribute(
         set_pair(cib, node, f"nodes-{node.get('id')}{suffix}", attribute, value, tag=tag)
 
 
-def begin_node_attribute(cib: Cib, name: str, attribute: str) -> None:
+def enable_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     """Set a permanent node attribute to "on", and remove any transient value that could override it.
 
     In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
@@ -34,7 +34,7 @@ def begin_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     set_transient(cib.root, name, attribute, None)
 
 
-def end_node_attribute(cib: Cib, name: str, attribute: str) -> None:
+def clear_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     """Delete both the permanent and the transient value of a node attribute.
 
     In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
@@ -45,7 +45,7 @@ def end_node_attribute(cib: Cib, name: str, attribute: str) -> None:
 
 def set_transient(cib: Element, name: str, attribute: str, value: str | None) -> None:
     """Set or (with None) delete a transient node attribute in the CIB, as the attribute manager would."""
-    for pair in transient(cib, name, attribute):
+    for pair in find_transient_pairs(cib, name, attribute):
         detach(pair)
     for state in _states(cib, name) if value is not None else ():
         id = f"status-{state.get('id')}"
@@ -62,7 +62,7 @@ def _states(cib: Element, name: str) -> list[Element]:
     return [state for state in cib.iterfind("status/node_state") if state.get("uname", "").lower() == name.lower()]
 
 
-def transient(cib: Element, name: str, attribute: str) -> list[Element]:
+def find_transient_pairs(cib: Element, name: str, attribute: str) -> list[Element]:
     """Return the nvpair elements of a transient node attribute."""
     states = _states(cib, name)
     pairs = [pair for state in states for pair in state.iterfind("transient_attributes/instance_attributes/nvpair")]

@@ -18,19 +18,19 @@ _LISTS = ("pcmk_host_list", "pcmk_host_map")
 _PLUGS = ("port", "plug", "nodename")
 
 
-def only_about(cib: Cib, name: str) -> list[str]:
+def find_exclusive_references(cib: Cib, name: str) -> list[str]:
     """Return the ids of the fence devices and location constraints that refer only to this node."""
-    return [object_id(element) for element in cib.objects() if _about(cib, element, name) is True]
+    return [object_id(element) for element in cib.objects() if _refers_only_to(cib, element, name) is True]
 
 
-def also_about(cib: Cib, name: str) -> list[str]:
+def find_shared_references(cib: Cib, name: str) -> list[str]:
     """Return the ids of the fence devices and location constraints that refer to this node among others."""
-    return [object_id(element) for element in cib.objects() if _about(cib, element, name) is False]
+    return [object_id(element) for element in cib.objects() if _refers_only_to(cib, element, name) is False]
 
 
-def delete_traces(cib: Cib, name: str) -> list[str]:
+def delete_node_references(cib: Cib, name: str) -> list[str]:
     """Delete the objects and fencing levels that refer only to this node, and return the objects' ids."""
-    gone = only_about(cib, name)
+    gone = find_exclusive_references(cib, name)
     delete(cib, gone)
     for level in list(cib.configuration.iterfind("fencing-topology/fencing-level")):
         devices = [device for device in level.get("devices", "").split(",") if device not in gone]
@@ -41,13 +41,13 @@ def delete_traces(cib: Cib, name: str) -> list[str]:
     return gone
 
 
-def _about(cib: Cib, element: Element, name: str) -> bool | None:
+def _refers_only_to(cib: Cib, element: Element, name: str) -> bool | None:
     """Return True if an object refers only to the node, False if also to others, None if not to the node."""
     keyword = keyword_of(element)
     if cib.query.is_fence_device(element):
         nodes = set(fenced_nodes(cib.query.parameters(element)))
     elif keyword == "location":
-        nodes = set(_placed(cib, element))
+        nodes = set(_list_location_nodes(cib, element))
     else:
         return None
     return nodes == {name} if name in nodes else None
@@ -62,7 +62,7 @@ def fenced_nodes(given: Mapping[str, str]) -> Iterator[str]:
         yield from (given[key] for key in _PLUGS if given.get(key))
 
 
-def _placed(cib: Cib, constraint: Element) -> Iterator[str]:
+def _list_location_nodes(cib: Cib, constraint: Element) -> Iterator[str]:
     """Yield the nodes that a location constraint names, and "" for each condition other than a plain name match."""
     if node := constraint.get("node"):
         yield node

@@ -6,8 +6,8 @@ import re
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault, object_id
-from hashell.grammar.edit.references import merge_references, refer_to, remove_references
+from hashell.grammar.cib import Cib, object_error, object_id
+from hashell.grammar.edit.references import merge_references, remove_references, replace_references
 from hashell.grammar.tree import CONSTRAINTS, CONTAINERS, detach, keyword_of
 
 Element = etree._Element
@@ -110,7 +110,7 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
     """Remove `name` from a constraint or replace it with `heir`. Return whether the constraint still has an effect."""
     if heir:
-        return not refer_to(constraint, name, heir) or merge_references(constraint, heir)
+        return not replace_references(constraint, name, heir) or merge_references(constraint, heir)
     return remove_references(constraint, name)
 
 
@@ -121,15 +121,15 @@ def rename(cib: Cib, old: str, new: str) -> None:
     """Change an object's id and update the references in constraints, tags, fencing levels and ACLs."""
     element = cib.get(old)
     if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_.-]*", new):
-        raise fault(f"'{new}' is not a valid object id", "ids begin with a letter or _")
+        raise object_error(f"'{new}' is not a valid object id", "ids begin with a letter or _")
     if cib.find(new) is not None or new in cib.ids():
-        raise fault(f"{new}: id is already in use", "choose another id")
+        raise object_error(f"{new}: id is already in use", "choose another id")
     if element.tag in ("node", "fencing-topology"):
-        raise fault(f"{old}: a {keyword_of(element)} cannot be renamed", "")
+        raise object_error(f"{old}: a {keyword_of(element)} cannot be renamed", "")
     element.set("id", new)
     for inner in cib.configuration.iter(etree.Element):
         if inner.tag in CONSTRAINTS:
-            refer_to(inner, old, new)
+            replace_references(inner, old, new)
         elif inner.tag in ("obj_ref", "role", "role_ref") and inner.get("id") == old:
             inner.set("id", new)
         elif inner.tag == "primitive" and inner.get("template") == old:
@@ -138,10 +138,10 @@ def rename(cib: Cib, old: str, new: str) -> None:
             devices = inner.get("devices", "").split(",")
             inner.set("devices", ",".join(new if d == old else d for d in devices))
         elif inner.tag == "acl_permission":
-            _permit(inner, old, new)
+            _rename_in_permission(inner, old, new)
 
 
-def _permit(permission: Element, old: str, new: str) -> None:
+def _rename_in_permission(permission: Element, old: str, new: str) -> None:
     """Replace a renamed id in the reference and XPath of an ACL permission."""
     if permission.get("reference") == old:
         permission.set("reference", new)
@@ -158,31 +158,31 @@ def modgroup(cib: Cib, name: str, verb: str, member: str, where: str = "", ancho
     """Add a member to a group, optionally before or after `anchor`, or remove a member."""
     group = cib.find(name)
     if group is None:
-        raise fault(f"modgroup: group {name} does not exist")
+        raise object_error(f"modgroup: group {name} does not exist")
     if group.tag != "group":
-        raise fault(f"modgroup: element {name} is not a group")
+        raise object_error(f"modgroup: element {name} is not a group")
     members = [c.get("id", "") for c in group if c.tag == "primitive"]
     if verb == "remove":
         if member not in members:
-            raise fault(f"modgroup: {member} is not member of {name}", f"its members: {' '.join(members)}")
+            raise object_error(f"modgroup: {member} is not member of {name}", f"its members: {' '.join(members)}")
         if len(members) == 1:
-            raise fault(f"modgroup: {member} is the last member of {name}", f"use `delete {name}`")
+            raise object_error(f"modgroup: {member} is the last member of {name}", f"use `delete {name}`")
         child = cib.get(member)
         cib.section("resources").append(child)
         return
     if verb != "add":
-        raise fault(f"modgroup: expected add|remove (found {verb})")
+        raise object_error(f"modgroup: expected add|remove (found {verb})")
     child = cib.get(member)
     if child.tag != "primitive":
-        raise fault(f"modgroup: {member} is not a primitive")
+        raise object_error(f"modgroup: {member} is not a primitive")
     holder = cib.container_of(child)
     if holder is not None:
-        raise fault(f"modgroup: {member} is already in {holder.tag}:{holder.get('id')}")
+        raise object_error(f"modgroup: {member} is already in {holder.tag}:{holder.get('id')}")
     if where not in ("", "after", "before"):
-        raise fault(f"modgroup: expected after|before (found {where})")
+        raise object_error(f"modgroup: expected after|before (found {where})")
     target = anchor or members[-1]
     if target not in members:
-        raise fault(f"modgroup: {target} is not member of {name}", f"its members: {' '.join(members)}")
+        raise object_error(f"modgroup: {target} is not member of {name}", f"its members: {' '.join(members)}")
     place = cib.get(target)
     index = list(group).index(place) + (0 if where == "before" else 1)
     group.insert(index, child)

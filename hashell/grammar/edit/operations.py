@@ -5,9 +5,9 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.agents import AgentDirectory
-from hashell.grammar.cib import Cib, fault
+from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.ids import IdStore
-from hashell.model.durations import same_span
+from hashell.model.durations import is_same_duration
 
 Element = etree._Element
 
@@ -20,7 +20,7 @@ def own_operations(element: Element, hint: str = "change them where they are def
     if operations is None:
         return etree.SubElement(element, "operations")
     if operations.get("id-ref"):
-        raise fault(
+        raise object_error(
             f"{element.get('id')} refers to the operations {operations.get('id-ref')} and has none of its own", hint
         )
     return operations
@@ -31,13 +31,13 @@ def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "", ids: Id
     name, _, role = target.partition(":")
     element = cib.get(name)
     if element.tag not in ("primitive", "template"):
-        raise fault(f"monitor: {name} is not a primitive", "monitor operations belong to primitives")
+        raise object_error(f"monitor: {name} is not a primitive", "monitor operations belong to primitives")
     if role and role.lower() not in _ROLES:
-        raise fault(f"monitor: '{role}' is not a role", f"roles are {', '.join(list(_ROLES.values())[:4])}")
+        raise object_error(f"monitor: '{role}' is not a role", f"roles are {', '.join(list(_ROLES.values())[:4])}")
     operations = own_operations(element)
     for op in operations.findall("op"):
         if op.get("name") == "monitor" and op.get("interval") == interval:
-            raise fault(f"{name} already has a monitor op with interval {interval}", "choose another interval")
+            raise object_error(f"{name} already has a monitor op with interval {interval}", "choose another interval")
     op = etree.SubElement(operations, "op", name="monitor")
     if role:
         op.set("role", _ROLES[role.lower()])
@@ -55,17 +55,17 @@ def set_value(cib: Cib, path: str, value: str) -> None:
         found = [p for p in element.iter("nvpair") if p.get("name") == parts[1]]
         if len(found) != 1:
             what = "Attribute not found" if not found else "More than one attribute"
-            raise fault(f"set: {what}: {path}", "" if found else f"`show {parts[0]}` lists its attributes")
+            raise object_error(f"set: {what}: {path}", "" if found else f"`show {parts[0]}` lists its attributes")
         found[0].set("value", value)
         return
     if len(parts) not in (3, 4):
-        raise fault(f'set: invalid path "{path}"', 'valid: "id.[op_type.][interval.]name"')
+        raise object_error(f'set: invalid path "{path}"', 'valid: "id.[op_type.][interval.]name"')
     element = cib.get(parts[0])
     ops = [o for o in element.iter("op") if o.get("name") == parts[1]]
     if len(parts) == 4:
-        ops = [o for o in ops if same_span(o.get("interval"), parts[2])]
+        ops = [o for o in ops if is_same_duration(o.get("interval"), parts[2])]
     if len(ops) != 1:
-        raise fault(
+        raise object_error(
             f"set: {'Operation not found' if not ops else 'More than one operation'}: {path}",
             "name the interval too: id.op.interval.name" if ops else "",
         )
@@ -77,13 +77,15 @@ def set_value(cib: Cib, path: str, value: str) -> None:
         op.set("id", cib.ids().new(f"{parts[0]}-{op.get('name')}-{value}"))
 
 
-def default_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None:
+def apply_advised_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None:
     """Set advised timeouts on existing operations and add the ones that are missing."""
     for name in names:
         element = cib.get(name)
         info = agents.info(*cib.query.agent(element)) if element.tag == "primitive" else None
         if info is None:
-            raise fault(f"default-timeouts: {name}: no agent metadata", "it needs a primitive whose agent is known")
+            raise object_error(
+                f"default-timeouts: {name}: no agent metadata", "it needs a primitive whose agent is known"
+            )
         operations = own_operations(element)
         present = [o.get("name") for o in cib.query.operations(element)]
         for op in operations.findall("op"):

@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault
-from hashell.grammar.edit.roles import whole_clone
+from hashell.grammar.cib import Cib, object_error
+from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.tree import RESOURCES, detach
 from hashell.model.dates import add_units, from_epoch
 
@@ -56,8 +56,8 @@ def _limit_to_promoted(cib: Cib, location: Element) -> None:
 def _note_whole_clone(cib: Cib, name: str) -> None:
     """Add a note if the resource is inside a cloned group, because the constraint then applies to the whole clone."""
     element = cib.resource(name)
-    whole = whole_clone(element)
-    if whole is not element and whole is not cib.acted_on(name):
+    whole = enclosing_clone(element)
+    if whole is not element and whole is not cib.command_target(name):
         cib.note(f"{name} belongs to {whole.get('id')}: the constraint applies to the whole clone")
 
 
@@ -79,7 +79,7 @@ def expiry(lifetime: str) -> str:
     now = from_epoch(int(datetime.now(UTC).timestamp()))
     end = add_units(now, units.groupdict().get) if units and units.lastgroup else None
     if end is None:
-        raise fault(f"{lifetime} is not a duration", "write P1D for a day, PT1H30M for an hour and a half")
+        raise object_error(f"{lifetime} is not a duration", "write P1D for a day, PT1H30M for an hour and a half")
     return end.text()
 
 
@@ -92,7 +92,7 @@ def remove_constraints(cib: Cib, idents: Collection[str]) -> None:
 
 def clear(cib: Cib, name: str, node: str = "") -> None:
     """Remove a resource's move and ban constraints, for one node or all nodes."""
-    owner = cib.acted_on(name)
+    owner = cib.command_target(name)
     names = {name, owner.get("id", "")}
     if owner.tag in ("clone", "master", "bundle"):
         names.update(child.get("id", "") for child in owner if child.tag in RESOURCES)

@@ -15,7 +15,7 @@ Element = etree._Element
 _SIDES = {"rsc_colocation": ("rsc", "with-rsc"), "rsc_order": ("first", "then")}
 
 
-def refer_to(constraint: Element, old: str, new: str) -> bool:
+def replace_references(constraint: Element, old: str, new: str) -> bool:
     """Replace a constraint's references to `old` with `new`, and return whether there were any."""
     changed = False
     for name in REFERENCES:
@@ -30,7 +30,7 @@ def refer_to(constraint: Element, old: str, new: str) -> bool:
 
 
 def merge_references(constraint: Element, name: str) -> bool:
-    """Merge repeated references to `name` after `refer_to`, and return whether the constraint still has an effect.
+    """Merge repeated references to `name` after `replace_references`, and return whether the constraint still has an effect.
 
     Repetitions stay if merging would lose a dependency, as in the order `web disk web`, which the commit then refuses.
     """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault
+from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.edit.values import add_pair, delete_pair, set_pair, set_parameter
 from hashell.grammar.tree import RESOURCES
 from hashell.model.values import boolean
@@ -29,8 +29,8 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 
     follow: remove conflicting values from members, which would take precedence. Otherwise add a note about each.
     """
-    owner = cib.acted_on(name)
-    against = contradicting(cib, name, attribute, value)
+    owner = cib.command_target(name)
+    against = find_overriding_members(cib, name, attribute, value)
     if owner.find(_META) is not None or owner.find("instance_attributes") is not None:
         for member in [c for c in owner if c.tag in RESOURCES]:
             owner.append(member)  # keep members after the attribute sets, as in an edited container
@@ -55,12 +55,12 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
             cib.note(f"{ident} keeps its own {attribute}: `{command}` changes it")
 
 
-def contradicting(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
+def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
     """Return the members of a command's target resource that override a meta attribute with a different value.
 
     itself: check the target resource too.
     """
-    owner = cib.acted_on(name)
+    owner = cib.command_target(name)
     return [
         child
         for child in owner.iter(*RESOURCES)
@@ -82,14 +82,14 @@ def in_maintenance(cib: Cib) -> bool:
 def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> None:
     """Start or stop a resource."""
     if role in ("Promoted", "Unpromoted"):
-        set_parameter(cib, cib.acted_on(name).get("id", ""), "target-role", role, tag=_META)
+        set_parameter(cib, cib.command_target(name).get("id", ""), "target-role", role, tag=_META)
         return
     set_meta(cib, name, "target-role", role, follow=follow)
-    if role == "Started" and (above := _stopped_above(cib, cib.acted_on(name))):
+    if role == "Started" and (above := _find_stopped_ancestor(cib, cib.command_target(name))):
         cib.note(f"{name} waits for {above}, which is stopped; `resource start {above}` starts all of it")
 
 
-def _stopped_above(cib: Cib, element: Element) -> str:
+def _find_stopped_ancestor(cib: Cib, element: Element) -> str:
     """Return the id of an enclosing container whose target-role is Stopped, or "" if there is none."""
     for above in element.iterancestors(*RESOURCES):
         if "stopped" in map(str.lower, cib.query.attributes(above, _META).possible("target-role")):
@@ -99,10 +99,10 @@ def _stopped_above(cib: Cib, element: Element) -> str:
 
 def set_promotion(cib: Cib, name: str, role: str) -> None:
     """Promote or demote a promotable clone. Raises HashellError."""
-    owner = cib.acted_on(name)
+    owner = cib.command_target(name)
     if owner.tag != "bundle" and not cib.query.is_promotable(owner):
-        whole = whole_clone(owner)
-        raise fault(
+        whole = enclosing_clone(owner)
+        raise object_error(
             f"{name} is not a promotable resource",
             f"all of {whole.get('id')} is promoted together"
             if cib.query.is_promotable(whole)
@@ -111,6 +111,6 @@ def set_promotion(cib: Cib, name: str, role: str) -> None:
     set_target_role(cib, name, role)
 
 
-def whole_clone(element: Element) -> Element:
+def enclosing_clone(element: Element) -> Element:
     """Return the clone or bundle that contains a resource at any depth, else the resource itself."""
     return Cib.top_of(element, _COPYING)

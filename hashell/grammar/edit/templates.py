@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault
+from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.tree import attributes
 
 Element = etree._Element
@@ -17,10 +17,10 @@ def primitives(cib: Cib, names: list[str]) -> list[Element]:
     for name in dict.fromkeys(names):
         element = cib.get(name)
         if element.tag != "primitive":
-            raise fault(f"{name} is not a primitive", "assist works on primitives")
+            raise object_error(f"{name} is not a primitive", "assist works on primitives")
         found.append(element)
     if len(found) < 2:
-        raise fault("two or more primitives are needed", "`configure show type:primitive` lists them")
+        raise object_error("two or more primitives are needed", "`configure show type:primitive` lists them")
     return found
 
 
@@ -38,7 +38,7 @@ def make_template(cib: Cib, names: list[str]) -> str:
     chosen = primitives(cib, names)
     agents = {(e.get("class"), e.get("provider"), e.get("type")) for e in chosen}
     if len(agents) != 1 or any(e.get("template") for e in chosen):
-        raise fault(
+        raise object_error(
             "the primitives do not all use the same agent",
             "a template can be made of primitives with the same class, provider and type",
         )
@@ -56,7 +56,7 @@ def make_template(cib: Cib, names: list[str]) -> str:
     return ident
 
 
-def _plain(element: Element, tag: str) -> Element | None:
+def _find_simple_set(element: Element, tag: str) -> Element | None:
     """Return the element's only set with this tag if it has no rule or id-ref, else None."""
     blocks = element.findall(tag)
     if len(blocks) != 1 or blocks[0].get("id-ref") or blocks[0].find("rule") is not None:
@@ -65,7 +65,7 @@ def _plain(element: Element, tag: str) -> Element | None:
 
 
 def _share_values(made: Element, chosen: list[Element], tag: str) -> None:
-    blocks = [_plain(e, tag) for e in chosen]
+    blocks = [_find_simple_set(e, tag) for e in chosen]
     if any(b is None for b in blocks):
         return
     values = [

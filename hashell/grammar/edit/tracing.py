@@ -6,12 +6,12 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault
+from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.edit.operations import own_operations
-from hashell.grammar.edit.roles import whole_clone
+from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.edit.values import delete_pair, set_pair
 from hashell.grammar.tree import detach
-from hashell.model.durations import same_span
+from hashell.model.durations import is_same_duration
 
 Element = etree._Element
 
@@ -26,11 +26,12 @@ _TAG = "instance_attributes"
 def _operations(cib: Cib, name: str, operation: str, interval: str) -> list[Element]:
     owner = cib.resource(name)
     if owner.tag != "primitive":
-        raise fault(f"{name} is not a primitive", "name one of its members")
+        raise object_error(f"{name} is not a primitive", "name one of its members")
     return [
         op
         for op in cib.query.operations(owner)
-        if (not operation or op.get("name") == operation) and (not interval or same_span(op.get("interval"), interval))
+        if (not operation or op.get("name") == operation)
+        and (not interval or is_same_duration(op.get("interval"), interval))
     ]
 
 
@@ -45,13 +46,13 @@ def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: 
     The probe is the monitor operation with interval 0.
     """
     owner = cib.resource(name)
-    made = ["start", "stop"] + (["promote", "demote"] if cib.query.is_promotable(whole_clone(owner)) else [])
+    made = ["start", "stop"] + (["promote", "demote"] if cib.query.is_promotable(enclosing_clone(owner)) else [])
     operation, interval = _probe(operation, interval)
-    made += ["monitor"] if operation == "monitor" and same_span(interval, "0") else []
+    made += ["monitor"] if operation == "monitor" and is_same_duration(interval, "0") else []
     made += [operation] if operation in _UNCONFIGURED else []
     if operation and operation not in made and not _operations(cib, name, operation, interval):
         known = dict.fromkeys(op.get("name", "") for op in _operations(cib, name, "", ""))
-        raise fault(
+        raise object_error(
             f"{name} has no operation {operation}{f' with interval {interval}' if interval else ''}",
             f"operations: {' '.join([*known, *(m for m in made if m not in known)])}",
         )

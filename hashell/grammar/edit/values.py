@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault
+from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.tree import DEFAULT_SET_IDS
 from hashell.model.ids import sanitize_id
 from hashell.model.scores import score, score_text
-from hashell.model.secrets import HIDDEN, stands_for_secret
+from hashell.model.secrets import HIDDEN, is_redacted_value
 
 Element = etree._Element
 
@@ -70,8 +70,10 @@ def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> b
 
 def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = "instance_attributes") -> None:
     """Set a parameter (or, by `tag`, a meta attribute or a utilization) of the resource itself. Raises HashellError."""
-    if stands_for_secret(name, value):
-        raise fault(f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value")
+    if is_redacted_value(name, value):
+        raise object_error(
+            f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value"
+        )
     set_pair(cib, cib.resource(resource), f"{resource}-{tag}", name, value, tag=tag, own_set=True)
 
 
@@ -80,7 +82,7 @@ def delete_parameter(
 ) -> None:
     """Delete a resource parameter. As with Pacemaker's tools, an emptied set remains unless `keep` is false."""
     if not delete_pair(cib.resource(resource), tag, name, keep=keep):
-        raise fault(f"{name} of {resource} is not set")
+        raise object_error(f"{name} of {resource} is not set")
 
 
 def set_option(cib: Cib, name: str, value: str) -> None:

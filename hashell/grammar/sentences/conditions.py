@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.grammar.quoting import quote
-from hashell.grammar.sentences.pieces import Piece, Values, joined, key
+from hashell.grammar.sentences.pieces import Piece, Values, join_pieces, key
 from hashell.grammar.tree import attributes
 
 Element = etree._Element
@@ -69,7 +69,7 @@ def _condition(element: Element) -> tuple[str, str, str]:
     if element.tag == "date_expression":
         return DATE, *_date(element)
     if element.tag != "expression":
-        return "", "", _other(element)
+        return "", "", _describe_other(element)
     kind, source, value = element.get("type"), element.get("value-source"), element.get("value") or ""
     test = element.get("operation") or ""
     return (
@@ -90,7 +90,7 @@ def _date(element: Element) -> tuple[str, str]:
     return "in", " ".join([*ends, *parts])
 
 
-def _other(element: Element) -> str:
+def _describe_other(element: Element) -> str:
     if element.tag == "rule":
         return f"({condition_text(element)})"
     if element.tag == "rsc_expression":
@@ -108,7 +108,7 @@ def condition_text(rule: Element) -> str:
     """Describe a rule's conditions in English."""
     if rule.get("id-ref"):
         return f"the rule {rule.get('id-ref')} holds"
-    return joined(condition_pieces(read_conditions(rule)))
+    return join_pieces(condition_pieces(read_conditions(rule)))
 
 
 def condition_pieces(values: Values, head: str = "") -> list[Piece]:
@@ -116,16 +116,16 @@ def condition_pieces(values: Values, head: str = "") -> list[Piece]:
     for part in parts_in(values, head):
         if pieces:
             pieces.append(Piece(values.get(f"{head}join", "and").lower(), f"{head}join"))
-        pieces += _said(values, part)
+        pieces += _describe_condition(values, part)
     return pieces
 
 
-def only_dates(values: Values, head: str) -> bool:
+def has_only_dates(values: Values, head: str) -> bool:
     """Return whether all conditions of a rule are date expressions."""
     return all(values[key(part, "attribute")] == DATE for part in parts_in(values, head))
 
 
-def _said(values: Values, part: str) -> list[Piece]:
+def _describe_condition(values: Values, part: str) -> list[Piece]:
     slots = [key(part, name) for name in ("attribute", "test", "value")]
     attribute, test, value = (values.get(slot, "") for slot in slots)
     if not attribute and not test:
@@ -145,7 +145,7 @@ def test_text(test: str) -> str:
 
 def _period(value: str) -> str:
     """Describe a date range in English, given as `start=… end=…` or as one of them with a duration."""
-    words = _named(value)
+    words = _parse_pairs(value)
     start, end = words.pop("start", ""), words.pop("end", "")
     length = ", ".join(f"{number} {unit}" for unit, number in words.items())
     if length:
@@ -155,7 +155,7 @@ def _period(value: str) -> str:
 
 def _calendar(value: str) -> str:
     """Describe a date_spec such as `weekdays=1-5 hours=9-16` in English. Ranges include their last hour."""
-    return ", ".join(_unit(name, wanted) for name, wanted in _named(value).items())
+    return ", ".join(_unit(name, wanted) for name, wanted in _parse_pairs(value).items())
 
 
 def _unit(name: str, wanted: str) -> str:
@@ -168,19 +168,19 @@ def _unit(name: str, wanted: str) -> str:
     return f"{first}:00 to {last}:59" if name == "hours" else f"{name} {wanted}"
 
 
-def _named(value: str) -> dict[str, str]:
+def _parse_pairs(value: str) -> dict[str, str]:
     return {name: quoted.strip('"') for name, quoted in _PAIR.findall(value)}
 
 
 # -- in the language ---------------------------------------------------------------------------------------------
 
 
-def written_conditions(values: Values, head: str) -> str:
+def render_conditions(values: Values, head: str) -> str:
     boolean = f" {values.get(f'{head}join', 'and')} "
-    return boolean.join(_written(values, part) for part in parts_in(values, head))
+    return boolean.join(_render_condition(values, part) for part in parts_in(values, head))
 
 
-def _written(values: Values, part: str) -> str:
+def _render_condition(values: Values, part: str) -> str:
     attribute, test, value = (values.get(key(part, name), "") for name in ("attribute", "test", "value"))
     if attribute == DATE:
         return f"{DATE} {test} {quote(value) if test in ('lt', 'gt') else value}"

@@ -9,7 +9,17 @@ from lxml import etree
 
 from hashell.grammar.sentences.phrases import names_in, parts_of, sentence
 from hashell.grammar.sentences.pieces import Values, key
-from hashell.grammar.sentences.reading import AFTER, AVOIDS, BY_RULE, INFINITY, NEEDS, NEVER, NODES_WHERE, heads, read
+from hashell.grammar.sentences.reading import (
+    AFTER,
+    AVOIDS,
+    BY_RULE,
+    INFINITY,
+    NEEDS,
+    NEVER,
+    NODES_WHERE,
+    clause_prefixes,
+    read_constraint_fields,
+)
 from hashell.grammar.tree import CONSTRAINTS
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
@@ -54,7 +64,7 @@ def links_in(configuration: etree._Element) -> tuple[list[Link], list[Note]]:
     query = CibQuery(configuration)
     for element in configuration.iterfind("constraints/*"):
         if element.tag in CONSTRAINTS:
-            values = read(element, query)
+            values = read_constraint_fields(element, query)
             links += links_of(values)
             notes += notes_of(values)
     return links, notes
@@ -100,7 +110,7 @@ def notes_of(values: Values) -> Iterator[Note]:
     target = values["resources"]
     names = [target] if target.startswith("/") else [w.partition(":")[0] for w in target.split() if w not in "{}()[]"]
     for name in names:
-        for head in heads(values):
+        for head in clause_prefixes(values):
             relation, where = values.get(f"{head}relation", ""), values.get(f"{head}where", "")
             place = {BY_RULE: f"as rule {where}"}.get(relation, "by rule" if where == NODES_WHERE else where)
             yield Note(values["id"], relation, name, place, relation in (AVOIDS, NEVER))

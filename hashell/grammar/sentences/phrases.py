@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 
 from lxml import etree
 
-from hashell.grammar.sentences.conditions import condition_pieces, only_dates
-from hashell.grammar.sentences.pieces import Piece, Values, joined, key, listed
+from hashell.grammar.sentences.conditions import condition_pieces, has_only_dates
+from hashell.grammar.sentences.pieces import Piece, Values, join_pieces, join_with_and, key
 from hashell.grammar.sentences.reading import (
     AFTER,
     APART,
@@ -20,8 +20,8 @@ from hashell.grammar.sentences.reading import (
     NODES_WHERE,
     PREFERS,
     WITH,
-    heads,
-    read,
+    clause_prefixes,
+    read_constraint_fields,
 )
 
 # Wording of each relation after a singular subject.
@@ -78,7 +78,7 @@ HOW_TOGETHER = {
 
 def sentence(element: etree._Element) -> str:
     """Describe a constraint in one English sentence."""
-    return joined(pieces_of(read(element)))
+    return join_pieces(pieces_of(read_constraint_fields(element)))
 
 
 def pieces_of(values: Values) -> list[Piece]:
@@ -93,8 +93,8 @@ def pieces_of(values: Values) -> list[Piece]:
 def _location(values: Values) -> Iterator[Piece]:
     yield Piece(_targets(values.get("resources", "")), "resources")
     if values.get("only-role"):
-        yield Piece(_when(values["only-role"]), "only-role")
-    for head in heads(values):
+        yield Piece(_describe_role(values["only-role"]), "only-role")
+    for head in clause_prefixes(values):
         if head:
             yield Piece("and it")
         yield from _clause(values, head)
@@ -108,10 +108,10 @@ def _targets(text: str) -> str:
     if not text.startswith("{"):
         return text
     names = [word.replace(":", " when ") for word in text.split() if word not in ("{", "}", "(", ")", "[", "]")]
-    return f"each of {listed([name for name in names if '=' not in name])}"
+    return f"each of {join_with_and([name for name in names if '=' not in name])}"
 
 
-def _when(role: str) -> str:
+def _describe_role(role: str) -> str:
     return f"when {role.lower()}" if role else "in any role"
 
 
@@ -121,17 +121,17 @@ def _clause(values: Values, head: str) -> Iterator[Piece]:
     by_conditions = where == NODES_WHERE
     if by_conditions:
         role = values.get(f"{head}role", "")
-        yield Piece(_when(role), f"{head}role", not role)
+        yield Piece(_describe_role(role), f"{head}role", not role)
     yield Piece(RELATIONS.get(relation, relation), f"{head}relation")
-    dates = by_conditions and only_dates(values, head)
+    dates = by_conditions and has_only_dates(values, head)
     yield Piece("any node while" if dates else where, f"{head}where")
     if by_conditions:
         yield from condition_pieces(values, head)
     if relation in (PREFERS, AVOIDS):
-        yield Piece(f"{', ' if by_conditions else ''}{_by(points)}", f"{head}points")
+        yield Piece(f"{', ' if by_conditions else ''}{_describe_score(points)}", f"{head}points")
 
 
-def _by(points: str) -> str:
+def _describe_score(points: str) -> str:
     if points == INFINITY:
         return "above all"
     if not points.lstrip("+").isdigit():
@@ -154,15 +154,15 @@ def names_in(values: Values, part: str) -> list[str]:
     return values.get(key(part, "resources"), "").split()
 
 
-def _party(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
+def _describe_set(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
     """Yield the sentence fragments for one resource set. role: "when" or "where", the wording used for its role."""
     names, how = names_in(values, part), values.get(key(part, "how"), "")
-    yield Piece(listed(names), key(part, "resources"))
+    yield Piece(join_with_and(names), key(part, "resources"))
     if len(names) > 1 or how:
         yield Piece(ways.get(how, how), key(part, "how"), not how)
     wanted = values.get(key(part, "role"), "")
     if role == "when":
-        yield Piece(_when(wanted), key(part, "role"), not wanted)
+        yield Piece(_describe_role(wanted), key(part, "role"), not wanted)
     else:
         said = f"where it is {wanted.lower()}" if wanted else "wherever it runs"
         yield Piece(said, key(part, "role"), not wanted)
@@ -171,7 +171,7 @@ def _party(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterat
 def _colocation(values: Values) -> Iterator[Piece]:
     relation, parts = values.get("relation", ""), parts_of(values)
     several = len(names_in(values, "1")) > 1
-    yield from _party(values, "1", "when", HOW_TOGETHER)
+    yield from _describe_set(values, "1", "when", HOW_TOGETHER)
     if len(parts) == 1:
         yield Piece(_AMONG_THEMSELVES.get(relation, relation), "relation")
     else:
@@ -179,7 +179,7 @@ def _colocation(values: Values) -> Iterator[Piece]:
     for part in parts[1:]:
         if part != "2":
             yield Piece("with" if relation == WITH else "and from")
-        yield from _party(values, part, "where", HOW_TOGETHER)
+        yield from _describe_set(values, part, "where", HOW_TOGETHER)
     attribute = values.get("node-attribute", "")
     same = f"(on nodes with the same {attribute})" if attribute else "(compared by node name)"
     yield Piece(same, "node-attribute", not attribute)
@@ -201,9 +201,9 @@ def is_pair(values: Values) -> bool:
 
 def _order(values: Values) -> Iterator[Piece]:
     if is_pair(values):
-        yield from _after(values)
+        yield from _describe_ordered_pair(values)
     else:
-        yield from _in_turn(values)
+        yield from _describe_ordered_sets(values)
     kind = values.get("kind", "")
     yield Piece(f", {KINDS.get(kind, kind)}", "kind", kind in ("", "Mandatory"))
     symmetrical = values.get("symmetrical", "")
@@ -216,7 +216,7 @@ def then_action(values: Values) -> str:
     return values.get("2.action") or usual or "start"
 
 
-def _after(values: Values) -> Iterator[Piece]:
+def _describe_ordered_pair(values: Values) -> Iterator[Piece]:
     first = values.get("1.action") or "start"
     then = then_action(values)
     yield Piece(values.get("2.resources", ""), "2.resources")
@@ -226,7 +226,7 @@ def _after(values: Values) -> Iterator[Piece]:
     yield Piece(FIRST.get(first, first), "1.action", first == "start")
 
 
-def _in_turn(values: Values) -> Iterator[Piece]:
+def _describe_ordered_sets(values: Values) -> Iterator[Piece]:
     before = ""
     for part in parts_of(values):
         if part != "1":
@@ -235,7 +235,7 @@ def _in_turn(values: Values) -> Iterator[Piece]:
         yield Piece(action, key(part, "action"), action == before)
         before = action
         names, how = names_in(values, part), values.get(key(part, "how"), "")
-        yield Piece(listed(names), key(part, "resources"))
+        yield Piece(join_with_and(names), key(part, "resources"))
         if len(names) > 1 or how:
             yield Piece(HOW_STARTED.get(how, how), key(part, "how"))
 
@@ -249,7 +249,7 @@ def _ticket(values: Values) -> Iterator[Piece]:
         if part != "1":
             yield Piece("and")
         several = several or part != "1" or len(names_in(values, part)) > 1
-        yield from _party(values, part, "when", HOW_TOGETHER)
+        yield from _describe_set(values, part, "when", HOW_TOGETHER)
     yield Piece((_OF_SEVERAL if several else RELATIONS)[NEEDS], "relation")
     yield Piece(values.get("ticket", ""), "ticket")
     policy = values.get("loss-policy", "")

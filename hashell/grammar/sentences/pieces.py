@@ -17,7 +17,7 @@ class Piece(NamedTuple):
     usual: bool = False
 
 
-def joined(pieces: Iterable[Piece]) -> str:
+def join_pieces(pieces: Iterable[Piece]) -> str:
     """Join fragments into a sentence, omitting those that state defaults."""
     text = ""
     for piece in pieces:
@@ -31,6 +31,6 @@ def key(part: str, name: str) -> str:
     return f"{part}.{name}" if part else name
 
 
-def listed(names: Sequence[str]) -> str:
+def join_with_and(names: Sequence[str]) -> str:
     """Join names as `a, b and c`."""
     return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))

@@ -39,7 +39,7 @@ _SIDES = {
 }
 
 
-def read(element: Element, query: CibQuery | None = None) -> dict[str, str]:
+def read_constraint_fields(element: Element, query: CibQuery | None = None) -> dict[str, str]:
     """Return a constraint's settings as named fields."""
     values = {"keyword": keyword_of(element), "id": element.get("id") or ""}
     # Without a query, references stay as written, so that editing a constraint keeps them.
@@ -47,9 +47,9 @@ def read(element: Element, query: CibQuery | None = None) -> dict[str, str]:
     if element.tag == "rsc_location":
         values |= _location(element, sets)
     else:
-        values |= _parties(element, sets)
+        values |= _read_resources(element, sets)
     if element.tag == "rsc_colocation":
-        values["relation"], values["points"] = _colocated(_score(element))
+        values["relation"], values["points"] = _split_colocation_score(_score(element))
         values["node-attribute"] = element.get("node-attribute") or ""
     elif element.tag == "rsc_order":
         values |= {"relation": AFTER, "kind": element.get("kind") or ""}
@@ -57,7 +57,7 @@ def read(element: Element, query: CibQuery | None = None) -> dict[str, str]:
     elif element.tag == "rsc_ticket":
         values |= {"relation": NEEDS, "ticket": element.get("ticket") or ""}
         values["loss-policy"] = element.get("loss-policy") or ""
-    if rest := _rest(element):
+    if rest := _read_remaining(element):
         values["also"] = rest
     return values
 
@@ -66,7 +66,7 @@ def _score(element: Element) -> str:
     return element.get("score") or element.get("score-attribute") or ""
 
 
-def placing(score: str) -> tuple[str, str]:
+def split_location_score(score: str) -> tuple[str, str]:
     """Split a location score into the `relation` and `points` fields."""
     if score == "0":
         return MAY, score
@@ -75,7 +75,7 @@ def placing(score: str) -> tuple[str, str]:
     return (NEVER if score == f"-{INFINITY}" else AVOIDS), score[1:]
 
 
-def _colocated(score: str) -> tuple[str, str]:
+def _split_colocation_score(score: str) -> tuple[str, str]:
     return (APART, score[1:]) if score.startswith("-") else (WITH, score)
 
 
@@ -92,7 +92,7 @@ def score_of(values: Values, head: str = "") -> str:
 # -- locations ---------------------------------------------------------------------------------------------------
 
 
-def heads(values: Values) -> list[str]:
+def clause_prefixes(values: Values) -> list[str]:
     """Return the field prefix of each node preference or rule in a location constraint."""
     found = [""]
     while f"rule{len(found) + 1}.relation" in values:
@@ -111,7 +111,7 @@ def _location(element: Element, sets: list[Element]) -> dict[str, str]:
     values["only-role"] = element.get("role") or ""
     clauses: list[dict[str, str]] = []
     if element.get("node") is not None:
-        relation, points = placing(_score(element))
+        relation, points = split_location_score(_score(element))
         clauses.append({"relation": relation, "points": points, "where": element.get("node") or ""})
     clauses += [_rule(rule) for rule in element.iterchildren("rule")]
     for number, clause in enumerate(clauses, start=1):
@@ -123,7 +123,7 @@ def _location(element: Element, sets: list[Element]) -> dict[str, str]:
 def _rule(rule: Element) -> dict[str, str]:
     if rule.get("id-ref"):
         return {"relation": BY_RULE, "where": rule.get("id-ref") or ""}
-    relation, points = placing(_score(rule) or INFINITY)
+    relation, points = split_location_score(_score(rule) or INFINITY)
     own = {"relation": relation, "points": points, "where": NODES_WHERE, "role": rule.get("role") or ""}
     return own | {"rule-id": rule.get("id") or ""} | read_conditions(rule)
 
@@ -131,14 +131,14 @@ def _rule(rule: Element) -> dict[str, str]:
 # -- resources that are tied together ------------------------------------------------------------------------------
 
 
-def _parties(element: Element, sets: list[Element]) -> dict[str, str]:
+def _read_resources(element: Element, sets: list[Element]) -> dict[str, str]:
     values: dict[str, str] = {}
     for number, each in enumerate(sets, start=1):
         part = str(number)
         names = " ".join(ref.get("id") or "" for ref in each.iterchildren("resource_ref"))
         qualifier = "action" if element.tag == "rsc_order" else "role"
         values |= {key(part, "resources"): names, key(part, qualifier): each.get(qualifier) or ""}
-        values[key(part, "how")] = _how(each)
+        values[key(part, "how")] = _read_set_mode(each)
     if sets:
         return values | {"sets": "yes"}
     for number, (side, qualifier) in enumerate(_SIDES[element.tag], start=1):
@@ -148,7 +148,7 @@ def _parties(element: Element, sets: list[Element]) -> dict[str, str]:
     return values
 
 
-def _how(resource_set: Element) -> str:
+def _read_set_mode(resource_set: Element) -> str:
     """Return a set's mode, derived from `sequential` and `require-all`; '' is the default sequential set."""
     sequential = boolean(resource_set.get("sequential")) is not False
     if boolean(resource_set.get("require-all")) is False:
@@ -156,7 +156,7 @@ def _how(resource_set: Element) -> str:
     return "" if sequential else "any"
 
 
-def _rest(element: Element) -> str:
+def _read_remaining(element: Element) -> str:
     """Return, as text, the attributes and child tags of a constraint that no other field covers."""
     known = ["id", *_KNOWN[element.tag]]
     for side, qualifier in _SIDES.get(element.tag, ()):

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from hashell.grammar.render_parts import score_text
-from hashell.grammar.sentences.conditions import written_conditions
+from hashell.grammar.sentences.conditions import render_conditions
 from hashell.grammar.sentences.phrases import is_pair, names_in, parts_of
 from hashell.grammar.sentences.pieces import Values, key
-from hashell.grammar.sentences.reading import BY_RULE, INFINITY, NODES_WHERE, heads, score_of
+from hashell.grammar.sentences.reading import BY_RULE, INFINITY, NODES_WHERE, clause_prefixes, score_of
 
 _BRACKETS = {"any": ("(", ")"), "one": ("[", "]"), "one-in-turn": ("[", "sequential=true ]")}
 
 
-def written(values: Values, referenced: Collection[str] = ()) -> str:
+def render_constraint(values: Values, referenced: Collection[str] = ()) -> str:
     """Render constraint fields as a one-line statement. referenced: ids of rules whose `$id` must be included."""
     keyword = values["keyword"]
     words = [keyword, values.get("id", ""), *_WRITERS[keyword](values, referenced)]
@@ -25,7 +25,7 @@ def _location(values: Values, referenced: Collection[str]) -> list[str]:
     for name, slot in (("role", "only-role"), ("resource-discovery", "resource-discovery")):
         if values.get(slot):
             words.append(f"{name}={values[slot]}")
-    for head in heads(values):
+    for head in clause_prefixes(values):
         if values.get(f"{head}where") == NODES_WHERE or values.get(f"{head}relation") == BY_RULE:
             words.append(_rule(values, head, referenced))
         else:
@@ -44,14 +44,14 @@ def _rule(values: Values, head: str, referenced: Collection[str]) -> str:
     score = score_of(values, head)
     if score != INFINITY:
         words.append(f"{score_text(score)}:")
-    return " ".join([*words, written_conditions(values, head)])
+    return " ".join([*words, render_conditions(values, head)])
 
 
 def _member(name: str, qualifier: str) -> str:
     return f"{name}:{qualifier}" if qualifier else name
 
 
-def _tied(values: Values, qualifier: str, least: int) -> list[str]:
+def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
     """Render a constraint's resources in plain or set syntax. least: the number of resources in the plain form."""
     parts = parts_of(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")
@@ -68,18 +68,18 @@ def _tied(values: Values, qualifier: str, least: int) -> list[str]:
 
 
 def _colocation(values: Values, _: Collection[str]) -> list[str]:
-    words = [f"{score_text(score_of(values))}:", *_tied(values, "role", 2)]
+    words = [f"{score_text(score_of(values))}:", *_render_resources(values, "role", 2)]
     return [*words, f"node-attribute={values['node-attribute']}"] if values.get("node-attribute") else words
 
 
 def _order(values: Values, _: Collection[str]) -> list[str]:
     words = [f"{values['kind']}:"] if values.get("kind") else []
-    words += _tied(values, "action", 2)
+    words += _render_resources(values, "action", 2)
     return [*words, f"symmetrical={values['symmetrical']}"] if values.get("symmetrical") else words
 
 
 def _ticket(values: Values, _: Collection[str]) -> list[str]:
-    words = [f"{values.get('ticket', '')}:", *_tied(values, "role", 1)]
+    words = [f"{values.get('ticket', '')}:", *_render_resources(values, "role", 1)]
     return [*words, f"loss-policy={values['loss-policy']}"] if values.get("loss-policy") else words
 
 

@@ -17,7 +17,7 @@ host. Such a service is *covered* by the lease. The rules are:
 The result reaches the scheduler as `requires=quorum` in its input. The stored configuration is never changed.
 """
 
-from hashell.model.coverage.question import Questions
-from hashell.model.coverage.rule import Coverage, Obstacle, Why, coverage_of, covered
+from hashell.model.coverage.question import SchedulerInputPreparer
+from hashell.model.coverage.rule import Coverage, Obstacle, ObstacleReason, coverage_of, find_covered
 
-__all__ = ["Coverage", "Obstacle", "Questions", "Why", "coverage_of", "covered"]
+__all__ = ["Coverage", "Obstacle", "SchedulerInputPreparer", "ObstacleReason", "coverage_of", "find_covered"]

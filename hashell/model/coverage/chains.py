@@ -58,7 +58,7 @@ class Chains:
         for one, other in ties + [(id, clone) for id, clones in self._stands.items() for clone in clones]:
             beside.setdefault(one, set()).add(other)
             beside.setdefault(other, set()).add(one)
-        return reached(ids, beside)
+        return find_reachable(ids, beside)
 
     def _read(self, element: _Element, clone: _Element | None) -> list[str]:
         id = element.get("id", "")
@@ -111,11 +111,11 @@ class Chains:
     def _below(self, members: Iterable[str]) -> list[str]:
         if not self._stands:
             return []
-        found = reached(members, self._stands)
+        found = find_reachable(members, self._stands)
         return [id for id in self.cloned if id in found]
 
 
-def reached(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
+def find_reachable(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
     """Return `ids` and all vertices that are reachable from them in the graph `ways`."""
     found, new = set[_Id](), set(ids)
     while new:

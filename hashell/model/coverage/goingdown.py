@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final
 from lxml import etree
 
 from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.sequence import companions
+from hashell.model.coverage.sequence import find_colocated_dependents
 from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active
-from hashell.model.operation.unfinished import Unfinished, show_as_pending
+from hashell.model.operation.unfinished import UnfinishedOperation, add_pending_entries
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 _BAN: Final = "going-down."
 
 
-class GoingDown:
+class PendingStopPolicy:
     """Determines which resources should avoid a node on which a clone instance is still stopping."""
 
     def __init__(self, configuration: _Element) -> None:
@@ -31,7 +31,7 @@ class GoingDown:
         self._configuration, self._query = configuration, chains.query
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
-    def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
+    def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
         """Yield the dependents of a stopping instance that can use another instance without moving a healthy service.
 
         No member of such a resource's chain runs on that node, and it either runs elsewhere already or affects the
@@ -40,20 +40,20 @@ class GoingDown:
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
             return
-        here = _active(next(one.record.iterancestors("node_state")))
-        for id in sorted(companions(self._configuration, self._chains, name) & self._chain.keys()):
+        here = _find_active(next(one.record.iterancestors("node_state")))
+        for id in sorted(find_colocated_dependents(self._configuration, self._chains, name) & self._chain.keys()):
             free = here.isdisjoint(self._chain[id]) and self._chains.primitives[id].tag == "primitive"
             if free and (id not in self._entangled or id in self._running):
                 yield id
 
-    def is_replica(self, one: Unfinished) -> bool:
+    def is_replica(self, one: UnfinishedOperation) -> bool:
         """Return whether this is the stop of a promotable instance, which the scheduler should not promote."""
         clone = self._chains.cloned.get(base_name(one.resource))
         return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
 
     @cached_property
     def _running(self) -> set[str]:
-        return {id for status in self._configuration.iterfind("../status") for id in _active(status)}
+        return {id for status in self._configuration.iterfind("../status") for id in _find_active(status)}
 
     @cached_property
     def _entangled(self) -> set[str]:
@@ -69,28 +69,30 @@ class GoingDown:
         return found
 
 
-def _active(status: _Element) -> set[str]:
+def _find_active(status: _Element) -> set[str]:
     return {base_name(each.get("id", "")) for each in status.iter("lrm_resource") if was_active(each)}
 
 
-def build_on_none(cib: _Element) -> None:
+def avoid_stopping_instances(cib: _Element) -> None:
     """Add constraints to a scheduler input that ban dependents and promotion from nodes with a stopping instance.
 
     The instance itself still counts as running: if its stop were scheduled, the clone's starts on all nodes would wait.
     """
-    found, constraints = show_as_pending(cib), cib.find("configuration/constraints")
+    found, constraints = add_pending_entries(cib), cib.find("configuration/constraints")
     if not found or constraints is None:
         return
-    going = GoingDown(next(constraints.iterancestors()))
-    bans = {(id, one.node): base_name(one.resource) for one in found for id in going.better_elsewhere(one)}
+    going = PendingStopPolicy(next(constraints.iterancestors()))
+    bans = {(id, one.node): base_name(one.resource) for one in found for id in going.find_movable_dependents(one)}
     for (id, node), name in bans.items():
-        locate(constraints, f"{_BAN}{len(constraints)}.{name}", id, node, "-INFINITY")
+        add_location_constraint(constraints, f"{_BAN}{len(constraints)}.{name}", id, node, "-INFINITY")
     for one in filter(going.is_replica, found):
         id = f"{_BAN}{len(constraints)}.{base_name(one.resource)}"
-        locate(constraints, id, one.resource, one.node, "-INFINITY", promoted=True)
+        add_location_constraint(constraints, id, one.resource, one.node, "-INFINITY", promoted=True)
 
 
-def locate(constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False) -> None:
+def add_location_constraint(
+    constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False
+) -> None:
     """Add a location constraint to a scheduler input.
 
     A resource name from the history refers to all of an anonymous clone, but to one instance of a unique clone.
@@ -100,6 +102,6 @@ def locate(constraints: _Element, id: str, resource: str, node: str, score: str,
         location.set("role", "Promoted")
 
 
-def banned_for(constraint: str) -> str:
-    """Return the stopping resource for which `build_on_none` created this constraint id, or ''."""
+def stopping_resource_of_ban(constraint: str) -> str:
+    """Return the stopping resource for which `avoid_stopping_instances` created this constraint id, or ''."""
     return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

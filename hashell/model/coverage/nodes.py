@@ -27,46 +27,46 @@ _ANY_FAILED = etree.XPath(f"{_RECORDS}{_FAILED}")
 _STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
 
 
-def doubtful_nodes(cib: _Element, *, strict: bool) -> set[str]:
+def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
     """Return the ids of the nodes that may be unclean, including those without a node_state.
 
     strict: any failure can cause fencing (see `any_failure_fences`).
     """
     states = {state.get("id", ""): state for state in cib.iterfind("status/node_state")}
     unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
-    failed = {state.get("id", "") for state in found(_ANY_FAILED if strict else _STOP_FAILED, cib)}
-    return unseen | failed | {id for id, state in states.items() if not _in_order(state)}
+    failed = {state.get("id", "") for state in select_elements(_ANY_FAILED if strict else _STOP_FAILED, cib)}
+    return unseen | failed | {id for id, state in states.items() if not _is_clean(state)}
 
 
-def found(path: etree.XPath, element: _Element) -> list[_Element]:
+def select_elements(path: etree.XPath, element: _Element) -> list[_Element]:
     """Evaluate an XPath that selects elements."""
     return cast("list[_Element]", path(element))
 
 
 def is_member(state: _Element) -> bool:
     """Return whether a node_state shows the node as a cluster member."""
-    return _set(state, "in_ccm")
+    return _is_flag_set(state, "in_ccm")
 
 
 def is_joining(state: _Element) -> bool:
     """Return whether a member has not joined yet, while its controller is online or its expected state is unknown."""
-    awaited = _set(state, "crmd") or (state.get("expected") is None and not _set(state, "remote_node"))
+    awaited = _is_flag_set(state, "crmd") or (state.get("expected") is None and not _is_flag_set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"
 
 
-def _in_order(state: _Element) -> bool:
+def _is_clean(state: _Element) -> bool:
     """Return whether a node is a healthy member or was shut down gracefully."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):
         return False
     if state.get("in_ccm") is None:
         return False
-    member, process, join = is_member(state), _set(state, "crmd"), state.get("join")
+    member, process, join = is_member(state), _is_flag_set(state, "crmd"), state.get("join")
     if member and process:
         return join in ("member", "pending", "down")
     return not member and not process and join != "banned" and state.get("expected") in (None, "down")
 
 
-def _set(state: _Element, name: str) -> bool:
+def _is_flag_set(state: _Element, name: str) -> bool:
     """Return whether a node_state flag is set. Newer releases store a timestamp instead, with 0 for false."""
     text = state.get(name, "")
     value = boolean(text)

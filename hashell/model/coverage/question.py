@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.coverage.goingdown import build_on_none
-from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
+from hashell.model.coverage.goingdown import avoid_stopping_instances
+from hashell.model.coverage.nodes import any_failure_fences, find_possibly_unclean, is_member
 from hashell.model.coverage.overrides import Overrides
-from hashell.model.coverage.resting import count_resting
+from hashell.model.coverage.resting import count_promoted_in_maintenance
 from hashell.model.coverage.rule import coverage_of
-from hashell.model.coverage.takeover import begun, call_done, movable
+from hashell.model.coverage.takeover import active_histories, find_early_failover_candidates, rewrite_as_succeeded
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import is_fencing_enabled
 from hashell.model.values import is_true
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _STAMP = ("admin_epoch", "epoch", "cib-last-written", "update-origin", "update-client", "update-user")
 
 
-class Questions:
+class SchedulerInputPreparer:
     """Prepares scheduler inputs in place, and caches the costly analysis of the latest configuration."""
 
     def __init__(self) -> None:
@@ -44,9 +44,9 @@ class Questions:
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
             # Deleting the history would make its state there unknown, and its next start would wait for fencing.
-            call_done(history, "stop")
-        build_on_none(cib)
-        count_resting(cib)
+            rewrite_as_succeeded(history, "stop")
+        avoid_stopping_instances(cib)
+        count_promoted_in_maintenance(cib)
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
@@ -58,10 +58,10 @@ class Questions:
         if not silent or not is_true(cib.get("have-quorum")):
             return False
         self.learn(cib)
-        doubtful = doubtful_nodes(cib, strict=self._strict)
+        doubtful = find_possibly_unclean(cib, strict=self._strict)
         if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
             return False
-        for element in _named(cib, self._eased):
+        for element in _find_resources(cib, self._eased):
             # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
             word = f"{element.get('id')}-lease"
             block = etree.SubElement(element, "meta_attributes", id=word)
@@ -83,14 +83,14 @@ class Questions:
         if all(map(is_member, states)) and not back:
             return []
         self.learn(cib)
-        doubtful = doubtful_nodes(cib, strict=self._strict)
+        doubtful = find_possibly_unclean(cib, strict=self._strict)
         # Only the scheduler can determine whether a remote node is lost.
         own = [state for state in states if not is_true(state.get("remote_node"))]
         away = (state for state in own if state.get("id") in back or not is_member(state))
         lost = [state for state in away if state.get("id") in doubtful]
-        gone = [each for state in lost for each in begun(state)]
+        gone = [each for state in lost for each in active_histories(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
-        here = {each.get("id") for state in sound for each in begun(state)} & self._movable
+        here = {each.get("id") for state in sound for each in active_histories(state)} & self._movable
         return [each for each in gone if each.get("id") in here]
 
     def learn(self, cib: _Element) -> None:
@@ -101,14 +101,14 @@ class Questions:
         coverage = coverage_of(cib)
         self.covered = frozenset(coverage.covered)
         # An address waits for all instances of its web server, including one starting on a node that just joined.
-        self._eased = frozenset(_undecided(cib, self.covered | coverage.beneath))
+        self._eased = frozenset(_find_default_requires(cib, self.covered | coverage.beneath))
         # Without fencing, the scheduler already ignores the resources of a lost node.
-        self._movable = frozenset(movable(cib) if is_fencing_enabled(CibQuery(cib)) else ())
+        self._movable = frozenset(find_early_failover_candidates(cib) if is_fencing_enabled(CibQuery(cib)) else ())
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
 
 
-def _undecided(cib: _Element, ids: Collection[str]) -> Iterator[str]:
+def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:
     """Yield the resources in `ids` without an explicit `requires`, or their group or clone if all members qualify."""
     configuration = cib.find("configuration")
     if configuration is None or not ids:
@@ -120,7 +120,7 @@ def _undecided(cib: _Element, ids: Collection[str]) -> Iterator[str]:
         yield from [top.get("id", "")] if free and len(free) == len(members) else free
 
 
-def _named(cib: _Element, ids: Collection[str]) -> Iterable[_Element]:
+def _find_resources(cib: _Element, ids: Collection[str]) -> Iterable[_Element]:
     """Yield the resources with these ids, at the top level or inside groups and clones."""
     for top in cib.iterfind("configuration/resources/*"):
         if top.get("id") in ids:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _MAY_REST = etree.XPath("configuration/resources/*/group and .//nvpair[@name='maintenance' or @name='is-managed']")
 
 
-def count_resting(cib: _Element) -> None:
+def count_promoted_in_maintenance(cib: _Element) -> None:
     """Set the option that counts promoted groups on nodes in maintenance, if the scheduler input may have any."""
     for options in cib.iterfind("configuration/crm_config") if _MAY_REST(cib) else ():
         block = etree.SubElement(options, "cluster_property_set", id=COUNT_RESTING)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
-from hashell.model.coverage.chains import Chains, is_mandatory, reached
+from hashell.model.coverage.chains import Chains, find_reachable, is_mandatory
 from hashell.model.query import CibQuery
 from hashell.model.values import boolean
 
@@ -38,9 +38,11 @@ class Sequences:
         def primitives(pairs: Iterable[_Pair]) -> set[tuple[str, str]]:
             return {pair for one, other in pairs for pair in product(chains.named(one), chains.named(other))}
 
-        together = primitives((*_of_groups(configuration, query, "collocated"), *_of_colocations(configuration)))
-        both_ways = primitives((*_of_groups(configuration, query, "ordered"), *_of_orders(configuration, query)))
-        for first, then in both_ways | primitives(_of_start_orders(configuration)):
+        together = primitives((*_group_pairs(configuration, query, "collocated"), *_colocation_pairs(configuration)))
+        both_ways = primitives(
+            (*_group_pairs(configuration, query, "ordered"), *_symmetrical_order_pairs(configuration, query))
+        )
+        for first, then in both_ways | primitives(_start_order_pairs(configuration)):
             if first != then and (first, then) in both_ways:
                 found.below.setdefault(then, set()).add(first)
             if first != then and ((first, then) in together or (then, first) in together):
@@ -48,13 +50,13 @@ class Sequences:
         return found
 
 
-def companions(configuration: _Element, chains: Chains, id: str) -> set[str]:
+def find_colocated_dependents(configuration: _Element, chains: Chains, id: str) -> set[str]:
     """Return the primitives that plain mandatory colocations tie to this one's node, transitively."""
     beside: dict[str, set[str]] = {}
-    for one, other in _of_colocations(configuration):
+    for one, other in _colocation_pairs(configuration):
         for first in chains.named(one):
             beside.setdefault(first, set()).update(chains.named(other))
-    return reached([id], beside) - {id}
+    return find_reachable([id], beside) - {id}
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
@@ -73,26 +75,26 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
+def _group_pairs(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
     """Yield adjacent members of the groups in which this meta attribute cannot be false."""
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 
 
-def _of_colocations(configuration: _Element) -> Iterator[_Pair]:
+def _colocation_pairs(configuration: _Element) -> Iterator[_Pair]:
     for colocation in filter(is_mandatory, configuration.iterfind("constraints/rsc_colocation")):
         if colocation.get("node-attribute", "#uname") == "#uname":
             yield colocation.get("with-rsc"), colocation.get("rsc")
 
 
-def _of_start_orders(configuration: _Element) -> Iterator[_Pair]:
+def _start_order_pairs(configuration: _Element) -> Iterator[_Pair]:
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if order.get("first-action", "start") == order.get("then-action", "start") == "start":
             yield order.get("first"), order.get("then")
 
 
-def _of_orders(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
+def _symmetrical_order_pairs(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
     """Yield (first, then) start pairs from mandatory symmetrical order constraints."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if boolean(order.get("symmetrical")) is False:
@@ -100,10 +102,10 @@ def _of_orders(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
         action = order.get("first-action", "start")
         if order.get("then-action", action) == action:
             yield from _as_starts(action, [(order.get("first"), order.get("then"))])
-        yield from _of_sets(order, query.children(order, "resource_set"))
+        yield from _set_pairs(order, query.children(order, "resource_set"))
 
 
-def _of_sets(order: _Element, sets: list[_Element]) -> Iterator[_Pair]:
+def _set_pairs(order: _Element, sets: list[_Element]) -> Iterator[_Pair]:
     for one in sets:
         if boolean(one.get("sequential")) is not False:
             yield from _as_starts(one.get("action", "start"), pairwise(_members(one)))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.coverage.agents import Trait, trait_of
-from hashell.model.coverage.nodes import found, is_member
+from hashell.model.coverage.nodes import is_member, select_elements
 from hashell.model.operation import TransitionKey
 from hashell.model.query import CibQuery
 
@@ -27,7 +27,7 @@ _RUNNING = etree.XPath(
 _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start' and @op-status='-1']/..")
 
 
-def movable(cib: _Element) -> Iterator[str]:
+def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
     """Yield the resources that may have failed over early: uncloned primitives not known to be stateful.
 
     A stateful resource never starts early. If one is active twice, the scheduler must handle that as an error.
@@ -42,22 +42,22 @@ def movable(cib: _Element) -> Iterator[str]:
                 yield primitive.get("id", "")
 
 
-def running(state: _Element) -> list[_Element]:
+def running_histories(state: _Element) -> list[_Element]:
     """Return the histories of the resources that a node_state shows as running."""
-    return found(_RUNNING, state)
+    return select_elements(_RUNNING, state)
 
 
-def begun(state: _Element) -> list[_Element]:
+def active_histories(state: _Element) -> list[_Element]:
     """Return the histories of running and starting resources; a start may still be pending at the next node loss."""
-    return running(state) + starting(state)
+    return running_histories(state) + starting_histories(state)
 
 
-def starting(state: _Element) -> list[_Element]:
+def starting_histories(state: _Element) -> list[_Element]:
     """Return the histories of the resources that a node_state shows as starting."""
-    return found(_STARTING, state)
+    return select_elements(_STARTING, state)
 
 
-def call_done(history: _Element, task: str) -> None:
+def rewrite_as_succeeded(history: _Element, task: str) -> None:
     """Reduce a resource history to a single successful `task` operation."""
     id = history.get("id")
     for entry in list(history):
@@ -71,8 +71,8 @@ def call_done(history: _Element, task: str) -> None:
             history.remove(entry)
 
 
-def taken_from(cib: _Element, node_id: int) -> list[str]:
+def find_failed_over(cib: _Element, node_id: int) -> list[str]:
     """Return the resources that may have failed over early from this node and are active on another member."""
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
-    elsewhere = {each.get("id") for state in others if is_member(state) for each in begun(state)}
-    return [id for id in movable(cib) if id in elsewhere] if elsewhere else []
+    elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}
+    return [id for id in find_early_failover_candidates(cib) if id in elsewhere] if elsewhere else []

@@ -26,12 +26,12 @@ _FORBIDDING: Mapping[str, Callable[[str], bool]] = {
 }
 
 
-def is_wanted(crm_config: _Element | None) -> bool:
+def allows_leases(crm_config: _Element | None) -> bool:
     """Return whether the cluster options allow fencing leases."""
-    return not option_against(crm_config)
+    return not find_forbidding_option(crm_config)
 
 
-def option_against(crm_config: _Element | None) -> str:
+def find_forbidding_option(crm_config: _Element | None) -> str:
     """Return the first option that rules out leases as `name=value`, or "" if there is none.
 
     Without fencing there is no wait to shorten, and some options require services to survive a loss of quorum.
@@ -51,15 +51,15 @@ def ignores_quorum(crm_config: _Element | None) -> bool:
     return "ignore" in map(str.lower, policies)
 
 
-def leaves_alone(element: _Element) -> bool:
+def has_unmanaged_setting(element: _Element) -> bool:
     """Return whether the element contains an unmanaged resource, or a node or resource in maintenance.
 
     A lease must not block a service that the cluster would not restart.
     """
-    return left_alone(element) is not None
+    return find_unmanaged_setting(element) is not None
 
 
-def left_alone(element: _Element) -> _Element | None:
+def find_unmanaged_setting(element: _Element) -> _Element | None:
     """Return the first nvpair under the element that disables is-managed or enables maintenance, or None."""
     left_when = {"is-managed": False, "maintenance": True}
     return next(

@@ -13,7 +13,7 @@ except ImportError:
 _NOT_DIGESTED = frozenset({"id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"})
 
 
-def digested(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
+def select_digest_parameters(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
     """Return the parameters that a digest covers: the agent's own, and the timeout of a recurring operation."""
     return {
         name: value
@@ -25,7 +25,7 @@ def digested(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
 
 def operation_digest(parameters: dict[str, str], *, recurring: bool) -> str:
     """Return an operation's digest, ignoring the parameters that the cluster adds."""
-    return parameters_digest(digested(parameters, recurring=recurring))
+    return parameters_digest(select_digest_parameters(parameters, recurring=recurring))
 
 
 def parameters_digest(params: dict[str, str]) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.model.agentcodes import outcome_words
+from hashell.model.agentcodes import describe_agent_result
 from hashell.model.events import Event, EventId
 from hashell.model.excerpts import extract_excerpt, summarize
 from hashell.model.ids import base_name
@@ -47,14 +47,14 @@ def read_failure(entry: etree._Element, node: str) -> Event:
     resource = entry.get("operation_key", "").removesuffix(f"_{action}_{interval}")
     rc, status, duration = (integer_of(entry, name) for name in ("rc-code", "op-status", "exec-time"))
     return EventId.OPERATION_FAILED.create(
-        f"{action} of {resource} failed on {node} ({outcome_words(rc, status)})",
+        f"{action} of {resource} failed on {node} ({describe_agent_result(rc, status)})",
         when=integer_of(entry, "last-rc-change") + (0 if interval else duration / 1000),
         bad=True,
         resource=resource,
         action=action,
         interval_ms=interval,
         node=node,
-        result=outcome_words(rc, status),
+        result=describe_agent_result(rc, status),
         rc=rc,
         status=status,
         duration_ms=duration,
@@ -71,7 +71,7 @@ def describe_result(op: Operation, node: str) -> Event:
         interval_ms=op.interval_ms,
         node=node,
         outcome=op.outcome,
-        result=outcome_words(op.result.rc, op.result.status),
+        result=describe_agent_result(op.result.rc, op.result.status),
         rc=int(op.result.rc),
         status=int(op.result.status),
         reason=summarize(op.result.reason, op.result.output) if op.failed else "",

@@ -18,7 +18,7 @@ from hashell.model.version import FEATURE_SET
 
 NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Replaces the DC's UUID in the transition keys of operations from a precomputed failover plan.
-STANDING: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
+FAILOVER_PLAN_UUID: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Operations whose result is sent as a message instead of being recorded in the CIB.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
 MIGRATIONS: Final = ("migrate_to", "migrate_from")
@@ -87,7 +87,7 @@ def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_i
     else:
         ids = [key if op.interval_ms else last]
     values = {"operation_key": key, "operation": action, "crm-debug-origin": origin}
-    values |= _described(op, node) | _digests(op, traits)
+    values |= _result_attributes(op, node) | _digests(op, traits)
     if op.failed and op.result.output:
         values |= {OUTPUT: op.result.output, OUTPUT_RUN: identify_run(values)}
     return [etree.Element("lrm_rsc_op", {"id": entry, **values}) for entry in ids]
@@ -105,7 +105,7 @@ def _recorded_action(op: Operation) -> str:
     return op.action
 
 
-def _described(op: Operation, node: str) -> dict[str, str]:
+def _result_attributes(op: Operation, node: str) -> dict[str, str]:
     result = op.result
     transition_key = op.transition_key or f"{op.call_id}:-1:{op.target_rc}:{NO_UUID}"
     values = {
@@ -143,10 +143,10 @@ def _digests(op: Operation, traits: AgentTraits) -> dict[str, str]:
     return values
 
 
-def by_standing_order(op: Operation) -> bool:
+def is_from_failover_plan(op: Operation) -> bool:
     """Return whether the operation came from a precomputed failover plan instead of a DC request."""
     key = TransitionKey.parse(op.transition_key)
-    return key is not None and key.uuid == STANDING
+    return key is not None and key.uuid == FAILOVER_PLAN_UUID
 
 
 def node_history(node_id: str, node: str, origin: str, resource: etree._Element) -> etree._Element:
@@ -177,7 +177,7 @@ def has_failed(resource: etree._Element) -> bool:
     return any(is_failure(entry) and integer_of(entry, "call-id", -1) >= since for entry in resource)
 
 
-def forget_cured(history: etree._Element) -> None:
+def drop_resolved_failure(history: etree._Element) -> None:
     """Remove the last failure from the history of a starting resource, in a scheduler input.
 
     The resource was stopped, so the failure is resolved, but the start has overwritten the record of that stop.

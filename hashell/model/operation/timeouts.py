@@ -50,13 +50,13 @@ class Timeouts:
         if primitive is None:
             return timeout
         if operation == _PROBE and all(each.owner.tag != "op" for each in meta.settings("timeout")):
-            timeout = _of_most_frequent_monitor(query.operations(primitive)) or timeout
+            timeout = _most_frequent_monitor_timeout(query.operations(primitive)) or timeout
         if operation in (_PROBE, ("start", 0)) and query.is_fence_device(primitive):
             return query.parameters(primitive).get("pcmk_monitor_timeout") or timeout
         return timeout
 
 
-def _of_most_frequent_monitor(ops: list[_Element]) -> str | None:
+def _most_frequent_monitor_timeout(ops: list[_Element]) -> str | None:
     monitors = [
         (interval, op.get("timeout"))
         for op in ops

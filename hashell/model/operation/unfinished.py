@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import shallow
+from hashell.model.document import shallow_copy
 from hashell.model.operation.history import MIGRATIONS, was_active
 from hashell.model.values import integer_of
 
@@ -35,7 +35,7 @@ _MARKED = etree.XPath(
 )
 
 
-class Unfinished(NamedTuple):
+class UnfinishedOperation(NamedTuple):
     """An operation in progress at a join. `resource` is the id in the history, and `record` its last entry."""
 
     node: str
@@ -48,7 +48,7 @@ class Unfinished(NamedTuple):
         return next(self.record.iterancestors("lrm_resource"))
 
     @property
-    def is_of_role(self) -> bool:
+    def is_role_change(self) -> bool:
         """Whether this is a promotion or demotion, after which the resource stays on its node."""
         return self.task in ("demote", "promote")
 
@@ -61,7 +61,7 @@ class Unfinished(NamedTuple):
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
 
 
-def mark(history: _Element, task: str) -> None:
+def mark_in_progress(history: _Element, task: str) -> None:
     """Mark `task` as in progress in an `<lrm_resource>` that is reported at a join."""
     if (last := _last(history)) is not None:
         last.set(_MARK, task)
@@ -83,7 +83,7 @@ def carry_over(known: _Element, told: _Element) -> None:
         if (history := histories.get(before.get("id"))) is not None:
             _carry_over(before, history)
         elif not is_anew:  # without probes, a pending start can be a resource's first operation
-            _carry_over(before, history := shallow(before))
+            _carry_over(before, history := shallow_copy(before))
             for resources in told.iterfind("lrm/lrm_resources") if len(history) else ():
                 resources.append(history)
 
@@ -104,7 +104,7 @@ def _carry_over(before: _Element, history: _Element) -> None:
 
 def _as_start(pending: _Element, history: _Element) -> _Element:
     """Copy a pending entry as a start. A stop that is queued behind a start has overwritten the start's entry."""
-    start = shallow(pending)
+    start = shallow_copy(pending)
     if start.get("operation") == "stop":
         start.attrib.update({"operation": "start", "operation_key": f"{history.get('id')}_start_0"})
         start.attrib.update({"crm-debug-origin": AT_JOIN, _MARK: "stop"})
@@ -132,13 +132,13 @@ def _still_marked(record: _Element, last: _Element | None) -> str:
     return "" if _has_ended(last, task) else task
 
 
-def unfinished(cib: _Element) -> list[Unfinished]:
+def find_unfinished_operations(cib: _Element) -> list[UnfinishedOperation]:
     """Return the marked operations of nodes whose controller is online; other nodes will report no result."""
     found = []
     for record in cast("list[_Element]", _MARKED(cib)):
         history, state = record.iterancestors("lrm_resource", "node_state")
         if (task := record.get(_MARK, "")) in TASKS and not _has_ended(record, task):
-            found.append(Unfinished(state.get("uname", ""), history.get("id", ""), task, record))
+            found.append(UnfinishedOperation(state.get("uname", ""), history.get("id", ""), task, record))
     return found
 
 
@@ -149,14 +149,14 @@ def _has_ended(marked: _Element, task: str) -> bool:
     return task == "migrate_to" and max(calls, default=-1) > integer_of(marked, "call-id", -1)
 
 
-def put_down_on(cib: _Element, node: str) -> tuple[str, ...]:
+def find_stops_delaying_join(cib: _Element, node: str) -> tuple[str, ...]:
     """Return the lease-blocked resources whose unfinished stops delay a node's join."""
-    return tuple(one.resource for one in unfinished(cib) if one.node == node and one.counts_as_down)
+    return tuple(one.resource for one in find_unfinished_operations(cib) if one.node == node and one.counts_as_down)
 
 
-def show_as_pending(cib: _Element) -> list[Unfinished]:
+def add_pending_entries(cib: _Element) -> list[UnfinishedOperation]:
     """Add a pending history entry to a CIB copy for each unfinished operation, and return those operations."""
-    found = [one for one in unfinished(cib) if not one.counts_as_down]
+    found = [one for one in find_unfinished_operations(cib) if not one.counts_as_down]
     for one in found:
         key = f"{one.resource}_{one.task}_0"
         pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.model.fencehosts import parse_host_list
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -53,7 +53,7 @@ def is_fencing_enabled(query: CibQuery) -> bool:
 
 def has_watchdog_fencing(query: CibQuery) -> bool:
     """Return whether the cluster options rely on lost nodes being reset by their watchdogs."""
-    return waiting_ms(query.options().sources()) > 0
+    return read_watchdog_option_ms(query.options().sources()) > 0
 
 
 def find_watchdog_targets(query: CibQuery) -> frozenset[str] | None:

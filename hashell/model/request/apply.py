@@ -15,7 +15,7 @@ from hashell.model import acl, patchset
 from hashell.model.digest import digest_v2
 from hashell.model.document import CallOption, Rc, copy_tree, strip_text
 from hashell.model.featureset import NEWEST
-from hashell.model.readable import fault, size_fault
+from hashell.model.readable import find_limit_violation, find_size_violation
 from hashell.model.request import edit
 from hashell.model.schema import is_valid, schema_rank, upgrade_target
 from hashell.model.version import COUNTERS, CibVersion, compare_feature_sets, counter
@@ -100,7 +100,7 @@ class CibRequest:
         )
 
     @property
-    def brings_whole(self) -> bool:
+    def is_full_replace(self) -> bool:
         """Whether the request replaces the entire CIB."""
         return self.op == "cib_replace" and self.data is not None and self.data.tag == "cib"
 
@@ -121,7 +121,7 @@ class CibRequest:
         return replace(part, user=self.user, source=self.source, has_client_name=self.has_client_name)
 
     @property
-    def damaged(self) -> bool:
+    def has_digest_mismatch(self) -> bool:
         """Whether the request carries a whole CIB that does not match the accompanying digest."""
         data = self.data
         return bool(self.digest) and data is not None and data.tag == "cib" and digest_v2(data) != self.digest
@@ -143,7 +143,7 @@ class CibOutcome:
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class RequestContext:
     """The state of the CIB manager that request processing depends on."""
 
     now_text: str = ""  #: cib-last-written, in the form `Mon Nov 23 11:22:45 2026`
@@ -153,11 +153,11 @@ class Surroundings:
     behind: bool = False  # a newer CIB exists, so configuration changes must not increment the epoch
 
 
-def perform_query(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
+def perform_query(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
     """Execute a query on the part of the CIB that the user's ACLs allow reading."""
     view: etree._Element | None = cib
-    if acl.needed(cib, request.user):
-        view = acl.readable(cib, request.user or "", around.groups(request.user or ""))
+    if acl.applies_to(cib, request.user):
+        view = acl.filter_readable(cib, request.user or "", around.groups(request.user or ""))
         if view is None:
             return CibOutcome(Rc.EACCES, cib)
     assert view is not None
@@ -165,7 +165,7 @@ def perform_query(cib: etree._Element, request: CibRequest, around: Surroundings
     return CibOutcome(rc, cib, output)
 
 
-def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
+def perform(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
     """Execute a modifying request on a copy of the CIB. The caller must activate the result.
 
     These are steps 1 to 10 of docs/reference/daemons.md 2.4.
@@ -175,7 +175,7 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
     if rc:
         return CibOutcome(rc, cib, output)
     strip_text(work)
-    if around.behind and not request.brings_whole:
+    if around.behind and not request.is_full_replace:
         for name in COUNTERS:
             work.set(name, str(counter(cib, name)))
     if compare_feature_sets(work.get("crm_feature_set", ""), NEWEST) > 0:
@@ -183,18 +183,18 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
     if CibVersion.of(work)[:2] < CibVersion.of(cib)[:2]:
         return CibOutcome(Rc.OLD_DATA, cib, output)
     found = patchset.changes(cib, work)
-    if found and (reason := fault(work, found, CibVersion.of(cib))):
+    if found and (reason := find_limit_violation(work, found, CibVersion.of(cib))):
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
     # Replacing an element with an equal one still raises the version, which decides which CIB wins.
     judged = found or ([etree.Element("change", operation="modify", path=touched)] if touched else [])
-    bound = acl.needed(cib, request.user)
+    bound = acl.applies_to(cib, request.user)
     if bound and not acl.may_change(cib, work, judged, request.user or "", around.groups(request.user or "")):
         return CibOutcome(Rc.EACCES, cib, output)
     config_changed = patchset.touches_configuration(found) or touched.startswith("/cib/configuration")
-    if config_changed and not request.is_update and (reason := size_fault(cib, work)):
+    if config_changed and not request.is_update and (reason := find_size_violation(cib, work)):
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
     if (found or touched) and not request.is_update:
-        _count(work, config_changed and not around.behind)
+        _increment_version(work, config_changed and not around.behind)
     if config_changed and not request.options & CallOption.NO_MTIME:
         _stamp(work, request, around)
     if found or touched:
@@ -209,10 +209,10 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
 
 
 # Result code, output, resulting tree, and the path of a replaced element.
-Worked = tuple[int, etree._Element | None, etree._Element, str]
+EditResult = tuple[int, etree._Element | None, etree._Element, str]
 
 
-def _operate(work: etree._Element, request: CibRequest, around: Surroundings) -> Worked:
+def _operate(work: etree._Element, request: CibRequest, around: RequestContext) -> EditResult:
     op, section, options, data = request.op, request.section, request.options, request.data
     if op == "cib_modify":
         return *edit.modify(work, section, options, data), work, ""
@@ -258,7 +258,7 @@ def _upgrade(work: etree._Element, limit: str | None) -> int:
     return Rc.OK if is_valid(work) else Rc.TRANSFORM_FAILED
 
 
-def _commit(work: etree._Element, request: CibRequest, around: Surroundings) -> Worked:
+def _commit(work: etree._Element, request: CibRequest, around: RequestContext) -> EditResult:
     commands = request.commands
     if commands is None:
         return Rc.GENERIC, None, work, ""
@@ -272,7 +272,7 @@ def _commit(work: etree._Element, request: CibRequest, around: Surroundings) -> 
     return Rc.OK, None, work, ""
 
 
-def _count(work: etree._Element, config_changed: bool) -> None:
+def _increment_version(work: etree._Element, config_changed: bool) -> None:
     if config_changed:
         work.set("num_updates", "0")
         work.set("epoch", str(counter(work, "epoch") + 1))
@@ -280,7 +280,7 @@ def _count(work: etree._Element, config_changed: bool) -> None:
         work.set("num_updates", str(counter(work, "num_updates") + 1))
 
 
-def _stamp(work: etree._Element, request: CibRequest, around: Surroundings) -> None:
+def _stamp(work: etree._Element, request: CibRequest, around: RequestContext) -> None:
     work.set("cib-last-written", around.now_text)
     if schema_rank(work.get("validate-with")) < schema_rank("pacemaker-1.2"):
         return

@@ -23,7 +23,7 @@ from hashell.model.document import (
     nodes_matching,
     rc_text,
     section_path,
-    shallow,
+    shallow_copy,
 )
 from hashell.model.patchset import element_path
 from hashell.model.schema import schema_rank
@@ -32,7 +32,7 @@ from hashell.model.version import CibVersion, counter
 Result = tuple[int, etree._Element | None]
 
 
-def narrow(data: etree._Element | None, section: str | None) -> etree._Element | None:
+def extract_section(data: etree._Element | None, section: str | None) -> etree._Element | None:
     """Return the payload, or its named section if it is a whole `<cib>`. Return None if that section is missing."""
     if data is None or data.tag != "cib" or section_path(section) in (None, "/cib"):
         return data
@@ -50,7 +50,7 @@ def query(cib: etree._Element, section: str | None, options: CallOption) -> Resu
     if found is None:
         return Rc.ENXIO, None
     if options & CallOption.NO_CHILDREN:
-        return Rc.OK, shallow(found)
+        return Rc.OK, shallow_copy(found)
     return Rc.OK, copy_tree(found)
 
 
@@ -66,7 +66,7 @@ def _query_xpath(cib: etree._Element, expression: str, options: CallOption) -> R
         for match in matches:
             etree.SubElement(listing, "xpath-query-path", id=element_path(match))
         return Rc.OK, listing
-    copies = [shallow(m) if options & CallOption.NO_CHILDREN else copy_tree(m) for m in matches]
+    copies = [shallow_copy(m) if options & CallOption.NO_CHILDREN else copy_tree(m) for m in matches]
     if len(copies) == 1:
         return Rc.OK, copies[0]
     listing = etree.Element("xpath-query")
@@ -78,7 +78,7 @@ def modify(cib: etree._Element, section: str | None, options: CallOption, data: 
     """Merge the payload into the first element of the section with its name and id."""
     if options & CallOption.XPATH:
         return _modify_xpath(cib, section or "", options, data)
-    payload = narrow(data, section)
+    payload = extract_section(data, section)
     if payload is None:
         return Rc.EINVAL, None
     where = ensure_section(cib, section)
@@ -162,7 +162,7 @@ def create(cib: etree._Element, section: str | None, options: CallOption, data: 
 
     As in Pacemaker, the XPath option is ignored, and an unknown section name means the root.
     """
-    payload = narrow(data, section)
+    payload = extract_section(data, section)
     if section in (None, "", "all", "cib") or (payload is not None and payload.tag == "cib"):
         return modify(cib, section, options, data)
     where = find_section(cib, section) if section_path(section) else cib
@@ -199,7 +199,7 @@ def delete(cib: etree._Element, section: str | None, options: CallOption, data: 
     """Remove the first element that has the payload's name and attributes; success also when there is none."""
     if options & CallOption.XPATH:
         return _delete_xpath(cib, section or "", options)
-    payload = narrow(data, section)
+    payload = extract_section(data, section)
     if payload is None:
         return Rc.EINVAL, None
     where = find_section(cib, section)
@@ -245,7 +245,7 @@ def remove(element: etree._Element) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Replaced:
+class ReplaceResult:
     """The result of `replace`: the resulting tree `root`, and the path `touched` of the replaced element.
 
     A replacement counts as a change of its section even if the new element equals the old one.
@@ -258,49 +258,49 @@ class Replaced:
 
 def replace(
     cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None, digest: str | None
-) -> Replaced:
+) -> ReplaceResult:
     """Replace the whole CIB, or the matching element, with the payload.
 
     The code is OLD_DATA for a `<cib>` that is older than the current one, or whose version 2 digest is not `digest`.
     """
     if options & CallOption.XPATH:
         return _replace_xpath(cib, section or "", options, data)
-    payload = narrow(data, section)
+    payload = extract_section(data, section)
     if payload is None:
-        return Replaced(Rc.EINVAL, cib)
+        return ReplaceResult(Rc.EINVAL, cib)
     if payload.tag == "cib":
         if (digest and digest != digest_v2(payload)) or CibVersion.of(payload) < CibVersion.of(cib):
-            return Replaced(Rc.OLD_DATA, cib)
-        return Replaced(Rc.OK, copy_tree(payload))
+            return ReplaceResult(Rc.OLD_DATA, cib)
+        return ReplaceResult(Rc.OK, copy_tree(payload))
     where = find_section(cib, section)
     if where is None:
-        return Replaced(Rc.EINVAL, cib)
-    target = _replaceable(where, payload)
+        return ReplaceResult(Rc.EINVAL, cib)
+    target = _find_replace_target(where, payload)
     if target is None:
-        return Replaced(Rc.ENXIO, cib)
+        return ReplaceResult(Rc.ENXIO, cib)
     parent = target.getparent()
     assert parent is not None  # only `<cib>` is the root
     touched = element_path(target)
     parent.replace(target, copy_tree(payload))
-    return Replaced(Rc.OK, cib, touched)
+    return ReplaceResult(Rc.OK, cib, touched)
 
 
-def _replace_xpath(cib: etree._Element, path: str, options: CallOption, data: etree._Element | None) -> Replaced:
+def _replace_xpath(cib: etree._Element, path: str, options: CallOption, data: etree._Element | None) -> ReplaceResult:
     matches = matches_of(cib, path)
     if data is None or not matches:
-        return Replaced(Rc.EINVAL if data is None else Rc.ENXIO, cib)
+        return ReplaceResult(Rc.EINVAL if data is None else Rc.ENXIO, cib)
     touched = ""
     for match in matches if options & CallOption.MULTIPLE else matches[:1]:
         parent = match.getparent()
         if parent is None:
-            return Replaced(Rc.EINVAL, cib)
+            return ReplaceResult(Rc.EINVAL, cib)
         touched = element_path(match)
         remove(match)
         parent.append(copy_tree(data))
-    return Replaced(Rc.OK, cib, touched)
+    return ReplaceResult(Rc.OK, cib, touched)
 
 
-def _replaceable(where: etree._Element, payload: etree._Element) -> etree._Element | None:
+def _find_replace_target(where: etree._Element, payload: etree._Element) -> etree._Element | None:
     wanted = payload.get("id")
     for node in where.iter(payload.tag):
         if node.getparent() is not None and (wanted is None or node.get("id") == wanted):

@@ -10,34 +10,34 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model import acl, patchset
-from hashell.model.document import CallOption, Rc, attributes, copy_tree, shallow, strip_text
-from hashell.model.readable import LEVELS, TAG_BYTES, longest_tag, too_deep
+from hashell.model.document import CallOption, Rc, attributes, copy_tree, shallow_copy, strip_text
+from hashell.model.readable import LEVELS, TAG_BYTES, is_too_deep, longest_tag
 from hashell.model.request import edit
-from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext, perform
 from hashell.model.version import counter
 
 
-def carry_out(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
+def execute_request(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
     """Execute a modifying request: in place if it changes only the status section, otherwise on a copy."""
     return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
-def perform_in_status(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome | None:
+def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome | None:
     """Execute a status-only request in place, or return None if the fast path does not apply.
 
     The outcome's document is `cib`. It has changed if and only if there is a patchset and the code is 0.
     """
     status = cib.find("status")
-    if status is None or acl.needed(cib, request.user):
+    if status is None or acl.applies_to(cib, request.user):
         return None
     if request.is_update or request.options & CallOption.DRYRUN:
         return None
     parts = _parts(request)
     if parts is None or any(_scopes(cib, status, part) is None for part in parts):
         return None
-    if request.op == "cib_modify" and (outcome := _follow(cib, status, request)) is not None:
+    if request.op == "cib_modify" and (outcome := _modify_single_path(cib, status, request)) is not None:
         return outcome
-    work = _Work(cib, status)
+    work = _StatusUpdate(cib, status)
     for part in parts:
         rc = work.carry_out(part)
         if rc is None or rc:
@@ -51,7 +51,7 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: Surround
     return work.finish()
 
 
-def _follow(cib: etree._Element, status: etree._Element, request: CibRequest) -> CibOutcome | None:
+def _modify_single_path(cib: etree._Element, status: etree._Element, request: CibRequest) -> CibOutcome | None:
     """Apply a modification whose payload is a single path of nested elements, or return None if it is not.
 
     Operation results have this form. Sibling elements are neither copied nor compared, so thousands of them cost
@@ -65,7 +65,7 @@ def _follow(cib: etree._Element, status: etree._Element, request: CibRequest) ->
     target, parent = edit.find_like(status, data), status
     if target is None and not request.options & CallOption.CAN_CREATE:
         return None
-    path = _Path()
+    path = _PathUpdate()
     while target is not None:
         path.change(target, data)
         children = [child for child in data if isinstance(child.tag, str)]
@@ -81,7 +81,7 @@ def _follow(cib: etree._Element, status: etree._Element, request: CibRequest) ->
     return path.finish(cib)
 
 
-class _Path:
+class _PathUpdate:
     """The undo log of a single-path update: the previous attributes of changed elements, and the added element."""
 
     def __init__(self) -> None:
@@ -91,7 +91,7 @@ class _Path:
     def change(self, target: etree._Element, data: etree._Element) -> None:
         wanted = attributes(data)
         if any(target.get(name) != value for name, value in wanted.items()):
-            self._changed.append((shallow(target), target))
+            self._changed.append((shallow_copy(target), target))
             for name, value in wanted.items():
                 target.set(name, value)
 
@@ -102,10 +102,10 @@ class _Path:
 
     def readable(self) -> bool:
         """Return whether the changed elements are within the CIB's depth and size limits."""
-        elements = [shallow(target) for _, target in self._changed]
+        elements = [shallow_copy(target) for _, target in self._changed]
         if self._added is not None:
             elements.append(self._added)
-            if too_deep(self._added, LEVELS - sum(1 for _ in self._added.iterancestors())):
+            if is_too_deep(self._added, LEVELS - sum(1 for _ in self._added.iterancestors())):
                 return False
         return longest_tag(elements) <= TAG_BYTES
 
@@ -123,10 +123,10 @@ class _Path:
         for before, target in self._changed:
             found += patchset.compare_attributes(before, target, patchset.element_path(target))
         if self._added is not None:
-            found.append(patchset.addition(self._added))
+            found.append(patchset.build_create_change(self._added))
         if not found:
             return CibOutcome(Rc.OK, cib)
-        root = shallow(cib)
+        root = shallow_copy(cib)
         cib.set("num_updates", str(counter(cib, "num_updates") + 1))
         found = patchset.compare_attributes(root, cib, "/cib") + found
         return CibOutcome(Rc.OK, cib, None, patchset.create(root, cib, found=found))
@@ -153,7 +153,7 @@ def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> li
         if not part.options & CallOption.MULTIPLE:
             matches = matches[:1]
         parents = [parent for match in matches if (parent := match.getparent()) is not None]
-        inside = len(parents) == len(matches) and all(_below(status, parent) for parent in parents)
+        inside = len(parents) == len(matches) and all(_is_within(status, parent) for parent in parents)
         return list(dict.fromkeys(parents)) if inside else None
     data = part.data
     if part.section != "status" or data is None or data.tag in ("cib", "status"):
@@ -178,16 +178,16 @@ def _narrow(target: etree._Element, data: etree._Element) -> etree._Element:
         target, data = match, children[0]
 
 
-def _below(status: etree._Element, element: etree._Element) -> bool:
+def _is_within(status: etree._Element, element: etree._Element) -> bool:
     return element is status or any(above is status for above in element.iterancestors())
 
 
-class _Work:
+class _StatusUpdate:
     """An in-place status update, with a backup of each affected subtree. The subtrees never overlap."""
 
     def __init__(self, cib: etree._Element, status: etree._Element) -> None:
         self._cib, self._status = cib, status
-        self._root = shallow(cib)
+        self._root = shallow_copy(cib)
         self._saved: dict[etree._Element, etree._Element] = {}
         self._effective = False
 
@@ -219,7 +219,7 @@ class _Work:
         copy = copy_tree(scope)
         for inner in [e for e in self._saved if any(above is scope for above in e.iterancestors())]:
             node = copy
-            for index in _way(scope, inner):
+            for index in _index_path(scope, inner):
                 node = node[index]
             parent = node.getparent()
             assert parent is not None  # `inner` lies below `scope`
@@ -229,7 +229,7 @@ class _Work:
     def readable(self) -> bool:
         """Return whether the changed subtrees are within the CIB's depth and size limits."""
         for scope in self._saved:
-            if too_deep(scope, LEVELS - sum(1 for _ in scope.iterancestors())):
+            if is_too_deep(scope, LEVELS - sum(1 for _ in scope.iterancestors())):
                 return False
         return longest_tag(self._saved) <= TAG_BYTES
 
@@ -261,7 +261,7 @@ def _text(element: etree._Element) -> bytes:
     return etree.tostring(element, with_tail=False)
 
 
-def _way(above: etree._Element, below: etree._Element) -> list[int]:
+def _index_path(above: etree._Element, below: etree._Element) -> list[int]:
     """Return the child indices that lead from an element to its descendant."""
     way: list[int] = []
     node = below

@@ -14,7 +14,7 @@ from lxml import etree
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, Place, Severity
 from hashell.model.ids import is_id
-from hashell.model.readable import fault
+from hashell.model.readable import find_limit_violation
 from hashell.model.schema.values import bad_values, empty_rules
 from hashell.model.sections import CONFIGURATION_SECTIONS, HIGHEST_SCHEMA
 
@@ -222,7 +222,7 @@ _REFERENCES = ("id-ref", "template", "rsc", "with-rsc", "first", "then")
 _REFERRING = etree.XPath(" | ".join([*map(".//@{}/..".format, _REFERENCES), ".//resource_ref", ".//role"]))
 
 
-def problems(cib: etree._Element) -> list[CibProblem]:
+def find_cib_problems(cib: etree._Element) -> list[CibProblem]:
     """Return all structural errors and warnings for a CIB."""
     return list(_problems(cib))
 
@@ -236,7 +236,7 @@ def _problems(cib: etree._Element) -> Iterator[CibProblem]:
     if cib.tag != "cib":
         yield NotACib(tag=str(cib.tag), place=place_of(cib))
         return
-    if reason := fault(cib):
+    if reason := find_limit_violation(cib):
         yield Unreadable(path="/cib", reason=reason)
         return
     schema = cib.get("validate-with")
@@ -252,18 +252,18 @@ def _problems(cib: etree._Element) -> Iterator[CibProblem]:
     for child in cib.iterchildren(etree.Element):
         if child.tag not in ("configuration", "status"):
             yield UnknownElement(path="/cib", tag=child.tag, place=place_of(child))
-    yield from _sections(configuration)
-    yield from _contents(configuration)
-    yield from _attributes(configuration)
-    yield from _unique(configuration)
-    yield from _resources(configuration)
+    yield from _check_sections(configuration)
+    yield from _check_children(configuration)
+    yield from _check_required_attributes(configuration)
+    yield from _check_ids(configuration)
+    yield from _check_resources(configuration)
     for element, attribute, value, wanted in bad_values(configuration):
         yield BadValue(path=describe(element), attribute=attribute, value=value, wanted=wanted, place=place_of(element))
     for rule in empty_rules(configuration):
         yield MissingSection(path=describe(rule), section="expression", place=place_of(rule))
 
 
-def _sections(configuration: etree._Element) -> Iterator[CibProblem]:
+def _check_sections(configuration: etree._Element) -> Iterator[CibProblem]:
     for name in CONFIGURATION_SECTIONS[:4]:
         if configuration.find(name) is None:
             yield MissingSection(path="/cib/configuration", section=name, place=place_of(configuration))
@@ -277,7 +277,7 @@ def _sections(configuration: etree._Element) -> Iterator[CibProblem]:
                 yield UnknownElement(path=f"/cib/configuration/{section.tag}", tag=child.tag, place=place_of(child))
 
 
-def _contents(configuration: etree._Element) -> Iterator[CibProblem]:
+def _check_children(configuration: etree._Element) -> Iterator[CibProblem]:
     known = {tag: children for tags, children in _CHILDREN for tag in tags}
     for element in configuration.iter(etree.Element):
         allowed = known.get(element.tag)
@@ -286,7 +286,7 @@ def _contents(configuration: etree._Element) -> Iterator[CibProblem]:
                 yield UnknownElement(path=describe(element), tag=child.tag, place=place_of(child))
 
 
-def _resources(configuration: etree._Element) -> Iterator[CibProblem]:
+def _check_resources(configuration: etree._Element) -> Iterator[CibProblem]:
     """Check that primitives have an agent or template, and that groups and clones have members."""
     for element in configuration.iterfind("resources//*"):
         if element.tag == "primitive" and element.get("template") is None:
@@ -299,7 +299,7 @@ def _resources(configuration: etree._Element) -> Iterator[CibProblem]:
             yield MissingSection(path=describe(element), section="primitive", place=place_of(element))
 
 
-def _attributes(configuration: etree._Element) -> Iterator[CibProblem]:
+def _check_required_attributes(configuration: etree._Element) -> Iterator[CibProblem]:
     required = {tag: [entry.split("|") for entry in entries] for tag, entries in _REQUIRED}
     for element in configuration.iter(etree.Element):
         for names in required.get(element.tag, ()):
@@ -307,7 +307,7 @@ def _attributes(configuration: etree._Element) -> Iterator[CibProblem]:
                 yield MissingAttribute(path=describe(element), attribute=names[0], place=place_of(element))
 
 
-def _unique(configuration: etree._Element) -> Iterator[CibProblem]:
+def _check_ids(configuration: etree._Element) -> Iterator[CibProblem]:
     seen: set[str] = set()
     for element in configuration.iter(etree.Element):
         ident = element.get("id")
@@ -323,11 +323,11 @@ def _unique(configuration: etree._Element) -> Iterator[CibProblem]:
         names = ("id",) if element.tag in ("resource_ref", "role") else _REFERENCES
         for name in names:
             value = element.get(name)
-            if value is not None and value not in seen and not _free_text(element, name):
+            if value is not None and value not in seen and not _is_free_text(element, name):
                 yield UnknownReference(path=describe(element), attribute=name, ident=value, place=place_of(element))
 
 
-def _free_text(element: etree._Element, name: str) -> bool:
+def _is_free_text(element: etree._Element, name: str) -> bool:
     """Return whether an attribute is not a reference: names such as `rsc` are references only in constraints."""
     return name not in ("id", "id-ref", "template") and not element.tag.startswith("rsc_")
 

@@ -41,7 +41,7 @@ _NO_IDS = ("resource_ref", "obj_ref", "role", "node")
 Finding = tuple["_Element", str, str]
 
 
-def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Finding]:
+def find_element_errors(configuration: _Element, version: tuple[int, int]) -> Iterator[Finding]:
     """Yield the violations of schema `version` (major, minor) in a <configuration>, in document order."""
     known = shapes(version)
     constraints = configuration.findall("constraints")
@@ -51,9 +51,9 @@ def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Fin
         shape = known.get(tag)
         if shape is None or element.get("id-ref") is not None:
             continue
-        yield from _attribute_faults(element, shape)
+        yield from _check_attributes(element, shape)
         if shape.children is not None and (len(element) or shape.demands):
-            yield from _child_faults(element, shape.children)
+            yield from _check_children(element, shape.children)
         if tag in _COMBINATIONS and (message := _COMBINATIONS[tag](element)):
             yield (element, *message)
         for name in REFERENCES.get(tag, ()):
@@ -63,21 +63,21 @@ def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Fin
                 yield element, f"{name} names {value}, which does not exist", f"define {value}, or {out}"
 
 
-def _attribute_faults(element: _Element, shape: Shape) -> Iterator[Finding]:
+def _check_attributes(element: _Element, shape: Shape) -> Iterator[Finding]:
     given = element.keys()
     for name in map(str, () if shape.texts.issuperset(given) else given):
         attribute = shape.attributes.get(name)
         if attribute is None:
             names = ", ".join(shape.attributes) or "none"
             yield element, f"<{element.tag}> has no attribute {name}", f"valid attributes: {names}"
-        elif attribute.kind and (wrong := _wanted(attribute, element.get(name, ""))):
+        elif attribute.kind and (wrong := _describe_expected(attribute, element.get(name, ""))):
             yield element, f"{name} cannot be '{element.get(name)}'", f"expected {wrong}"
     for name in shape.required:
         if name not in given:
             yield element, f"<{element.tag}> has no {name}", f"add {name}="
 
 
-def _wanted(attribute: Attribute, value: str) -> str:
+def _describe_expected(attribute: Attribute, value: str) -> str:
     """Describe the allowed values if an attribute's value is invalid, else return ''."""
     if attribute.kind in _KINDS:
         pattern, words = _KINDS[attribute.kind]
@@ -86,7 +86,7 @@ def _wanted(attribute: Attribute, value: str) -> str:
     return "" if value in choices else f"one of {', '.join(choices)}"
 
 
-def _child_faults(element: _Element, allowed: dict[str, str]) -> Iterator[Finding]:
+def _check_children(element: _Element, allowed: dict[str, str]) -> Iterator[Finding]:
     counts: dict[str, int] = {}
     for child in element.iterchildren(etree.Element):
         counts[str(child.tag)] = counts.get(str(child.tag), 0) + 1

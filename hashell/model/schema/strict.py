@@ -72,18 +72,18 @@ def strict_problems(cib: _Element) -> list[CibProblem]:
     for element in configuration.iter(etree.Element):
         found.extend(_choices(element))
         if element.get("id-ref") is None:
-            found.extend(_needed(element))
+            found.extend(_check_required(element))
             check = _CHECKS.get(str(element.tag))
             if check is not None:
                 found.extend(check(element))
     return found
 
 
-def _bad(element: _Element, name: str, value: str, wanted: str) -> BadValue:
+def _invalid_value(element: _Element, name: str, value: str, wanted: str) -> BadValue:
     return BadValue(path=describe(element), attribute=name, value=value, wanted=wanted, place=place_of(element))
 
 
-def _lacks(element: _Element, name: str) -> MissingAttribute:
+def _missing_attribute(element: _Element, name: str) -> MissingAttribute:
     return MissingAttribute(path=describe(element), attribute=name, place=place_of(element))
 
 
@@ -91,29 +91,29 @@ def _choices(element: _Element) -> Iterator[CibProblem]:
     for name, allowed in _CHOICES.get(str(element.tag), {}).items():
         value = element.get(name)
         if value is not None and value not in allowed:
-            yield _bad(element, name, value, f"one of {', '.join(allowed)}")
+            yield _invalid_value(element, name, value, f"one of {', '.join(allowed)}")
 
 
-def _needed(element: _Element) -> Iterator[CibProblem]:
+def _check_required(element: _Element) -> Iterator[CibProblem]:
     for name in _NEEDED.get(str(element.tag), ()):
         if element.get(name) is None:
-            yield _lacks(element, name)
+            yield _missing_attribute(element, name)
 
 
 def _agent(element: _Element) -> Iterator[CibProblem]:
     if element.get("class") == "ocf" and element.get("provider") is None:
-        yield _lacks(element, "provider")
+        yield _missing_attribute(element, "provider")
 
 
 def _dates(element: _Element) -> Iterator[CibProblem]:
     needed = {"gt": "start", "lt": "end"}.get(element.get("operation") or "")
     if needed is not None and element.get(needed) is None:
-        yield _lacks(element, needed)
+        yield _missing_attribute(element, needed)
 
 
 def _level(element: _Element) -> Iterator[CibProblem]:
     if not any(element.get(name) for name in ("target", "target-pattern", "target-attribute")):
-        yield _lacks(element, "target")
+        yield _missing_attribute(element, "target")
 
 
 def _members(element: _Element) -> Iterator[CibProblem]:
@@ -121,16 +121,16 @@ def _members(element: _Element) -> Iterator[CibProblem]:
         yield MissingSection(path=describe(element), section="resource_ref", place=place_of(element))
 
 
-def _ends(element: _Element) -> Iterator[CibProblem]:
+def _check_constraint_resources(element: _Element) -> Iterator[CibProblem]:
     """Check that a constraint names either individual resources or resource sets."""
     names = _ENDS[str(element.tag)]
     sets = element.find("resource_set") is not None
     for name in names:
         value = element.get(name)
         if sets and value is not None:
-            yield _bad(element, name, value, "omitted when there are resource sets")
+            yield _invalid_value(element, name, value, "omitted when there are resource sets")
         elif not sets and value is None:
-            yield _lacks(element, name)
+            yield _missing_attribute(element, name)
 
 
 def _location(element: _Element) -> Iterator[CibProblem]:
@@ -139,14 +139,14 @@ def _location(element: _Element) -> Iterator[CibProblem]:
     if element.find("resource_set") is not None:
         ways.append("resource_set")
     if not ways:
-        yield _lacks(element, "rsc")
+        yield _missing_attribute(element, "rsc")
     elif len(ways) > 1:
-        yield _bad(element, ways[0], element.get(ways[0]) or "", f"omitted when {ways[1]} is used")
+        yield _invalid_value(element, ways[0], element.get(ways[0]) or "", f"omitted when {ways[1]} is used")
     node, rules = element.get("node"), element.find("rule") is not None
     if rules and node is not None:
-        yield _bad(element, "node", node, "omitted when there are rules")
+        yield _invalid_value(element, "node", node, "omitted when there are rules")
     elif not rules:
-        yield from (_lacks(element, name) for name in ("node", "score") if element.get(name) is None)
+        yield from (_missing_attribute(element, name) for name in ("node", "score") if element.get(name) is None)
 
 
 _CHECKS = {
@@ -155,8 +155,8 @@ _CHECKS = {
     "date_expression": _dates,
     "fencing-level": _level,
     "resource_set": _members,
-    "rsc_colocation": _ends,
-    "rsc_order": _ends,
-    "rsc_ticket": _ends,
+    "rsc_colocation": _check_constraint_resources,
+    "rsc_order": _check_constraint_resources,
+    "rsc_ticket": _check_constraint_resources,
     "rsc_location": _location,
 }

@@ -15,19 +15,27 @@ from dataclasses import dataclass, replace
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.announcement import Announcer
-from hashell.ra.address.netlink import DAD_FAILED, NO_DAD, OPTIMISTIC, TENTATIVE, Card, Netlink, Placed
-from hashell.ra.address.optimistic import usable_at_once
-from hashell.ra.address.place import place
+from hashell.ra.address.netlink import (
+    DAD_FAILED,
+    NO_DAD,
+    OPTIMISTIC,
+    TENTATIVE,
+    AssignedAddress,
+    Netlink,
+    NetworkInterface,
+)
+from hashell.ra.address.optimistic import use_optimistic_dad
+from hashell.ra.address.place import choose_assignment
 from hashell.ra.address.waiting import KernelCalls
-from hashell.ra.address.wanted import Wanted, read
+from hashell.ra.address.wanted import AddressRequest, parse_request
 from hashell.ra.agent import AgentJob
 
 log = logging.getLogger(__name__)
 
 # IPv6 duplicate address detection (DAD) takes up to two seconds.
-_ASKING, _POLL_SECONDS = 5.0, 0.05
+_DAD_TIMEOUT, _POLL_SECONDS = 5.0, 0.05
 # A host that has the address answers DAD within this time; the address is then not announced.
-_OBJECTION = 0.02
+_DAD_REPLY_SECONDS = 0.02
 _LONGEST_LABEL = 15
 _DONE = OperationResult(OcfCode.OK, ExecStatus.DONE)
 _NOT_RUNNING = OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE)
@@ -37,9 +45,9 @@ _NOT_RUNNING = OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE)
 class _View:
     """The interface for an address, its desired assignment, and its current one if any."""
 
-    card: Card
-    wanted: Placed
-    there: Placed | None
+    card: NetworkInterface
+    wanted: AssignedAddress
+    there: AssignedAddress | None
 
 
 class AddressActions:
@@ -49,13 +57,13 @@ class AddressActions:
         self._calls = calls
         self._announcer = Announcer()
         # The assigned address by resource, because its route may be gone by the time of the stop.
-        self._started: dict[str, Placed] = {}
+        self._started: dict[str, AssignedAddress] = {}
 
     def close(self) -> None:
         self._announcer.close()
 
     async def run(self, job: AgentJob, defaults: Mapping[str, str]) -> OperationResult | None:
-        wanted = read({**defaults, **job.params})
+        wanted = parse_request({**defaults, **job.params})
         if wanted is None:
             return None
         try:
@@ -69,9 +77,9 @@ class AddressActions:
             log.debug("%s of %s is left to the agent: %s", job.action, job.resource, error.strerror)
         return None
 
-    async def _start(self, resource: str, wanted: Wanted) -> OperationResult | None:
+    async def _start(self, resource: str, wanted: AddressRequest) -> OperationResult | None:
         self._announcer.prepare()
-        view = await self._calls.do(lambda: _put(wanted), lambda view: _take_back(view, wanted))
+        view = await self._calls.do(lambda: _add_address(wanted), lambda view: _undo_add(view, wanted))
         if view is None:
             return None
         if view.there:
@@ -82,13 +90,13 @@ class AddressActions:
             usable = False
         except asyncio.CancelledError:
             self._announcer.end(wanted.address)
-            self._calls.begin(lambda: _take_back(view, wanted))
+            self._calls.begin(lambda: _undo_add(view, wanted))
             raise
         if usable:
             self._started[resource] = view.wanted
             return _DONE
         self._announcer.end(wanted.address)
-        await self._calls.finish(lambda: _take_back(view, wanted))
+        await self._calls.finish(lambda: _undo_add(view, wanted))
         return None
 
     async def _announce(self, view: _View) -> bool:
@@ -99,10 +107,10 @@ class AddressActions:
         """
         placed, announced = view.wanted, False
         loop = asyncio.get_running_loop()
-        end = loop.time() + _ASKING
+        end = loop.time() + _DAD_TIMEOUT
         asked = placed.address.version == 6 and not placed.flags & NO_DAD
         if asked:
-            await asyncio.sleep(_OBJECTION)
+            await asyncio.sleep(_DAD_REPLY_SECONDS)
         while loop.time() < end:
             there = await self._calls.do(lambda: _present(placed)) if asked else placed
             if there is None or there.flags & DAD_FAILED:
@@ -116,13 +124,13 @@ class AddressActions:
             await asyncio.sleep(_POLL_SECONDS)
         return False
 
-    async def _is_there(self, placed: Placed) -> bool:
+    async def _is_there(self, placed: AssignedAddress) -> bool:
         try:
             return await self._calls.do(lambda: _present(placed)) is not None
         except OSError:
             return False
 
-    async def _stop(self, resource: str, wanted: Wanted) -> OperationResult | None:
+    async def _stop(self, resource: str, wanted: AddressRequest) -> OperationResult | None:
         started = self._started.get(resource)
         self._announcer.end(wanted.address)
         result = await self._calls.do(lambda: _stop(wanted, started))
@@ -134,19 +142,19 @@ class AddressActions:
 # The functions below block on the kernel.
 
 
-def _monitor(wanted: Wanted) -> OperationResult | None:
+def _monitor(wanted: AddressRequest) -> OperationResult | None:
     with Netlink() as kernel:
-        view = _look(kernel, wanted)
+        view = _inspect(kernel, wanted)
     return None if view is None else _DONE if view.there else _NOT_RUNNING
 
 
-def _put(wanted: Wanted) -> _View | None:
+def _add_address(wanted: AddressRequest) -> _View | None:
     """Add an address to its interface, unless it is already there."""
     with Netlink() as kernel, ExitStack() as undo:
-        view = _look(kernel, wanted)
+        view = _inspect(kernel, wanted)
         if view is None or view.there:
             return view
-        with usable_at_once(view.card.name, view.wanted) as placed:
+        with use_optimistic_dad(view.card.name, view.wanted) as placed:
             kernel.add(placed)
             undo.callback(kernel.delete, view.wanted)
         if wanted.source_label:
@@ -156,8 +164,8 @@ def _put(wanted: Wanted) -> _View | None:
     return view
 
 
-def _take_back(view: _View | None, wanted: Wanted) -> None:
-    """Undo `_put`."""
+def _undo_add(view: _View | None, wanted: AddressRequest) -> None:
+    """Undo `_add_address`."""
     if view is None or view.there:
         return
     try:
@@ -166,11 +174,11 @@ def _take_back(view: _View | None, wanted: Wanted) -> None:
         log.warning("cannot remove %s from %s: %s", wanted.address, view.card.name, error)
 
 
-def _stop(wanted: Wanted, started: Placed | None) -> OperationResult | None:
+def _stop(wanted: AddressRequest, started: AssignedAddress | None) -> OperationResult | None:
     with Netlink() as kernel:
         there = started
-        if there is None or there.address != wanted.address or not _find(there, _all_on(kernel, there)):
-            view = _look(kernel, wanted)
+        if there is None or there.address != wanted.address or not _find(there, _interface_addresses(kernel, there)):
+            view = _inspect(kernel, wanted)
             if view is None:
                 return None
             there = view.there
@@ -182,20 +190,20 @@ def _stop(wanted: Wanted, started: Placed | None) -> OperationResult | None:
     return _DONE
 
 
-def _present(placed: Placed) -> Placed | None:
+def _present(placed: AssignedAddress) -> AssignedAddress | None:
     with Netlink() as kernel:
-        return _find(placed, _all_on(kernel, placed))
+        return _find(placed, _interface_addresses(kernel, placed))
 
 
-def _all_on(kernel: Netlink, placed: Placed) -> list[Placed]:
+def _interface_addresses(kernel: Netlink, placed: AssignedAddress) -> list[AssignedAddress]:
     return kernel.addresses(placed.address.version, placed.card)
 
 
-def _look(kernel: Netlink, wanted: Wanted) -> _View | None:
+def _inspect(kernel: Netlink, wanted: AddressRequest) -> _View | None:
     """Determine the address's interface and current state, or return None to defer to the agent."""
     card = kernel.card(wanted.card) if wanted.card else None
     present = kernel.addresses(wanted.address.version)
-    placed = place(wanted, card, kernel.routes(wanted.address.version), present)
+    placed = choose_assignment(wanted, card, kernel.routes(wanted.address.version), present)
     if placed is None:
         return None
     card = card or kernel.card(placed.card)
@@ -206,6 +214,6 @@ def _look(kernel: Netlink, wanted: Wanted) -> _View | None:
     return _View(card, replace(placed, label=label), there)
 
 
-def _find(placed: Placed, present: Iterable[Placed]) -> Placed | None:
+def _find(placed: AssignedAddress, present: Iterable[AssignedAddress]) -> AssignedAddress | None:
     same = (placed.card, placed.address, placed.prefix)
     return next((one for one in present if (one.card, one.address, one.prefix) == same), None)

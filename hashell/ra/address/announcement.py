@@ -10,7 +10,7 @@ import socket
 import struct
 from collections.abc import Awaitable, Callable
 
-from hashell.ra.address.netlink import Address, Card
+from hashell.ra.address.netlink import Address, NetworkInterface
 
 # Times of the repeats, in seconds after the first announcement.
 REPEATED = (0.02, 0.1, 0.5, 1.0, 2.0)
@@ -59,7 +59,7 @@ class Announcer:
         if self._socket:
             self._socket.close()
 
-    def begin(self, address: Address, card: Card, still_there: Callable[[], Awaitable[bool]]) -> None:
+    def begin(self, address: Address, card: NetworkInterface, still_there: Callable[[], Awaitable[bool]]) -> None:
         """Announce an address now, and repeat while it stays assigned."""
         self.end(address)
         self._send(address, card)
@@ -69,7 +69,9 @@ class Announcer:
         if repeating := self._repeating.pop(address, None):
             repeating.cancel()
 
-    async def _repeat(self, address: Address, card: Card, still_there: Callable[[], Awaitable[bool]]) -> None:
+    async def _repeat(
+        self, address: Address, card: NetworkInterface, still_there: Callable[[], Awaitable[bool]]
+    ) -> None:
         before = 0.0
         for after in REPEATED:
             await asyncio.sleep(after - before)
@@ -78,7 +80,7 @@ class Announcer:
             self._send(address, card)
             before = after
 
-    def _send(self, address: Address, card: Card) -> None:
+    def _send(self, address: Address, card: NetworkInterface) -> None:
         for protocol, frame in frames(address, card.hardware):
             try:
                 assert self._socket

@@ -13,14 +13,14 @@ from hashell.model.operation import OperationResult
 from hashell.ra.address.actions import AddressActions
 from hashell.ra.address.guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
 from hashell.ra.address.netlink import Netlink
-from hashell.ra.address.target import Target, card_of, target
+from hashell.ra.address.target import Target, find_target, interface_for
 from hashell.ra.address.waiting import KernelCalls
 from hashell.ra.agent import AgentJob
 
 _STANDS_IN_FOR = "IPaddr2"
 
 
-class AddressKeeper:
+class AddressDispatcher:
     """Routes an executor's virtual IP actions through the lease guard and the in-process fast path."""
 
     def __init__(self, guard: AddressGuard) -> None:
@@ -39,7 +39,7 @@ class AddressKeeper:
 
         `defaults` are the agent's implied parameters. None means a custom agent, which is always executed.
         """
-        about = target(job)
+        about = find_target(job)
         if about is None:
             return await agent(job)
         result = None
@@ -49,13 +49,15 @@ class AddressKeeper:
                     ordered_at = job.params.get(ORDERED_AT, "")
                     since = int(ordered_at) if ordered_at.isdecimal() else 0
                     address = str(about.address)
-                    await self._calls.do(lambda: self._guard.cover(address, _card(about), since, job.resource))
+                    await self._calls.do(
+                        lambda: self._guard.cover(address, _interface_name(about), since, job.resource)
+                    )
                 if defaults is not None and job.agent.type == _STANDS_IN_FOR:
                     result = await self._actions.run(job, defaults)
         except NotCovered as refusal:
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, str(refusal))
         except TimeoutError:
-            return _too_late(job)
+            return _timeout_result(job)
         if result is None:
             result = await agent(job)
         if result.rc == OcfCode.OK:
@@ -66,10 +68,10 @@ class AddressKeeper:
                 silenced = (await self.run(replace(job, action="stop"), agent, defaults)).rc == OcfCode.OK
             if silenced:
                 return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, SILENCED)
-            await self._tell(job, about)
+            await self._notify_guard(job, about)
         return result
 
-    async def _tell(self, job: AgentJob, about: Target) -> None:
+    async def _notify_guard(self, job: AgentJob, about: Target) -> None:
         """Report a successful stop or monitor to the guard.
 
         A probe may find an address that predates the guard, and a recurring monitor one that the guard dropped while no
@@ -81,21 +83,21 @@ class AddressKeeper:
                 if job.action == "stop":
                     await self._calls.finish(lambda: self._guard.uncover(address))
                 elif job.action == "monitor" and not (job.interval and self._guard.knows(address)):
-                    await self._calls.finish(lambda: self._guard.found(address, _card(about), job.resource))
+                    await self._calls.finish(lambda: self._guard.found(address, _interface_name(about), job.resource))
 
 
-def _too_late(job: AgentJob) -> OperationResult:
+def _timeout_result(job: AgentJob) -> OperationResult:
     limit = readable_interval(round(job.timeout * 1000))
     reason = f"The kernel did not answer within {limit}: another task holds the network configuration (RTNL) lock"
     return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
 
 
-def _card(about: Target) -> str:
+def _interface_name(about: Target) -> str:
     """Return the name of the address's interface, or ''. Blocks on the kernel."""
     if about.card:
         return about.card
     try:
         with Netlink() as kernel:
-            return card_of(about, kernel.routes(about.address.version), lambda index: kernel.card(index).name)
+            return interface_for(about, kernel.routes(about.address.version), lambda index: kernel.card(index).name)
     except OSError:
         return ""

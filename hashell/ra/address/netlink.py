@@ -47,7 +47,7 @@ _MANY = 2000
 
 
 @dataclass(frozen=True, slots=True)
-class Card:
+class NetworkInterface:
     index: int
     name: str
     hardware: bytes  # MAC address
@@ -58,7 +58,7 @@ class Card:
 
 
 @dataclass(frozen=True, slots=True)
-class Placed:
+class AssignedAddress:
     """An address assigned to an interface, with its prefix length and attributes."""
 
     card: int
@@ -100,22 +100,22 @@ class Netlink:
     ) -> None:
         self._socket.close()
 
-    def card(self, which: str | int) -> Card:
+    def card(self, which: str | int) -> NetworkInterface:
         """Return an interface by name or index."""
         name = which if isinstance(which, str) else ""
         index = 0 if isinstance(which, str) else which
         body = struct.pack("=BxHiII", 0, 0, index, 0, 0) + (attribute(3, name.encode() + b"\0") if name else b"")
         for kind, answer in self.ask(_GET_LINK, 0, body):
             if kind == _NEW_LINK:
-                return _card(answer)
+                return _parse_interface(answer)
         raise OSError(errno.ENODEV, os.strerror(errno.ENODEV))
 
-    def cards(self) -> list[Card]:
+    def cards(self) -> list[NetworkInterface]:
         """Return all interfaces of this network namespace."""
         body = bytes(16) + attribute(29, struct.pack("=I", _SKIP_STATISTICS))
         answers = [answer for kind, answer in self.dump(_GET_LINK, body) if kind == _NEW_LINK]
-        found = {card.index: card for card in map(_card, answers)}
-        parts = {index: _part_of(answer) for index, answer in zip(found, answers)}
+        found = {card.index: card for card in map(_parse_interface, answers)}
+        parts = {index: _parse_master(answer) for index, answer in zip(found, answers)}
 
         def bridged(index: int) -> bool:
             whole, kind = parts.get(index, (0, ""))
@@ -123,10 +123,10 @@ class Netlink:
 
         return [replace(card, bridged=bridged(card.index)) for card in found.values()]
 
-    def addresses(self, version: int, card: int = 0) -> list[Placed]:
+    def addresses(self, version: int, card: int = 0) -> list[AssignedAddress]:
         """Return the IPv4 or IPv6 addresses of one interface, or of all."""
         body = struct.pack("=BBBBI", _family(version), 0, 0, 0, card)
-        found = [placed(answer) for kind, answer in self.dump(_GET_ADDRESS, body) if kind == NEW_ADDRESS]
+        found = [parse_address(answer) for kind, answer in self.dump(_GET_ADDRESS, body) if kind == NEW_ADDRESS]
         return [one for one in found if one and one.address.version == version and card in (0, one.card)]
 
     def routes(self, version: int) -> list[Route]:
@@ -135,18 +135,18 @@ class Netlink:
         found = []
         try:
             for kind, answer in self.dump(_GET_ROUTE, body, _MANY):
-                if kind == _NEW_ROUTE and (route := _route(answer)):
+                if kind == _NEW_ROUTE and (route := _parse_route(answer)):
                     found.append(route)
         except OSError as error:
             if error.errno != errno.ENOENT:  # no table yet: no routes
                 raise
         return found
 
-    def add(self, wanted: Placed) -> None:
+    def add(self, wanted: AssignedAddress) -> None:
         self.change(NEW_ADDRESS, CREATE | EXCLUSIVE, _address_message(wanted))
 
-    def delete(self, placed: Placed) -> None:
-        bare = Placed(placed.card, placed.address, placed.prefix)
+    def delete(self, placed: AssignedAddress) -> None:
+        bare = AssignedAddress(placed.card, placed.address, placed.prefix)
         self.change(DELETE_ADDRESS, 0, _address_message(bare))
 
     def add_source_label(self, address: Address, label: int) -> None:
@@ -229,27 +229,27 @@ def _number(value: bytes | None) -> int:
     return int(struct.unpack("=I", value)[0]) if value else 0
 
 
-def _card(data: bytes) -> Card:
+def _parse_interface(data: bytes) -> NetworkInterface:
     _, kind, index, flags, _ = struct.unpack_from("=BxHiII", data)
     ready = flags & _UP and flags & _RUNNING and not flags & _LOOPBACK and kind == ETHERNET
     found = attributes(data[16:])
     answers = kind == ETHERNET and not flags & (_LOOPBACK | _NO_ARP)
-    return Card(index, _text(found[3]), found.get(1, b""), bool(ready), kind, answers)
+    return NetworkInterface(index, _text(found[3]), found.get(1, b""), bool(ready), kind, answers)
 
 
-def _part_of(data: bytes) -> tuple[int, str]:
+def _parse_master(data: bytes) -> tuple[int, str]:
     """Return the index and kind (bridge, bond, …) of an interface's master."""
     found = attributes(data[16:])
     return _number(found.get(10)), _text(attributes(found.get(18, b"")).get(4, b""))
 
 
-def placed(data: bytes) -> Placed | None:
+def parse_address(data: bytes) -> AssignedAddress | None:
     """Parse an address message; return None unless it is IPv4 or IPv6."""
     family, prefix, flags, _, card = struct.unpack_from("=BBBBI", data)
     if family not in (socket.AF_INET, socket.AF_INET6):
         return None
     found = attributes(data[8:])
-    return Placed(
+    return AssignedAddress(
         card,
         ip_address(found.get(2) or found[1]),
         prefix,
@@ -260,7 +260,7 @@ def placed(data: bytes) -> Placed | None:
     )
 
 
-def _route(data: bytes) -> Route | None:
+def _parse_route(data: bytes) -> Route | None:
     """Parse a route message; return None unless the route is directly connected."""
     family, length, _, _, table, protocol, scope, kind, _ = struct.unpack_from("=BBBBBBBBI", data)
     found = attributes(data[12:])
@@ -271,7 +271,7 @@ def _route(data: bytes) -> Route | None:
     return Route(ip_network((found[1], length)), _number(found[4]), source, protocol, _number(found.get(6)))
 
 
-def _address_message(wanted: Placed) -> bytes:
+def _address_message(wanted: AssignedAddress) -> bytes:
     raw = wanted.address.packed
     body = struct.pack("=BBBBI", _family(wanted.address.version), wanted.prefix, 0, 0, wanted.card)
     body += attribute(2, raw) + attribute(1, raw)

@@ -11,18 +11,18 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from hashell.ra.address.netlink import NO_DAD, OPTIMISTIC, Placed
+from hashell.ra.address.netlink import NO_DAD, OPTIMISTIC, AssignedAddress
 
-_CARDS = Path("/proc/sys/net/ipv6/conf")
+_INTERFACE_SETTINGS = Path("/proc/sys/net/ipv6/conf")
 
 
 @contextmanager
-def usable_at_once(card: str, wanted: Placed) -> Iterator[Placed]:
+def use_optimistic_dad(card: str, wanted: AssignedAddress) -> Iterator[AssignedAddress]:
     """Enable optimistic DAD during the block and yield the address to add. Falls back to normal DAD."""
     if wanted.address.version == 4 or wanted.flags & NO_DAD:
         yield wanted
         return
-    setting = _CARDS / card / "optimistic_dad"
+    setting = _INTERFACE_SETTINGS / card / "optimistic_dad"
     try:
         before = setting.read_text()
         setting.write_text("1")

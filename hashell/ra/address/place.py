@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from ipaddress import IPv4Address, ip_network
 
-from hashell.ra.address.netlink import KERNEL_ROUTE, Address, Card, Placed, Route
-from hashell.ra.address.wanted import Wanted
+from hashell.ra.address.netlink import KERNEL_ROUTE, Address, AssignedAddress, NetworkInterface, Route
+from hashell.ra.address.wanted import AddressRequest
 
 
-def home(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> list[Route]:
+def best_routes(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> list[Route]:
     """Return the most specific routes that contain the address's whole prefix, on interface `card` (0: any)."""
     longest = prefix or address.max_prefixlen
     found = [r for r in routes if address in r.to and r.to.prefixlen <= longest and card in (0, r.card)]
@@ -21,13 +21,15 @@ def home(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> l
     return [route for route in found if route.to.prefixlen == closest]
 
 
-def place(wanted: Wanted, card: Card | None, routes: Iterable[Route], present: Iterable[Placed]) -> Placed | None:
+def choose_assignment(
+    wanted: AddressRequest, card: NetworkInterface | None, routes: Iterable[Route], present: Iterable[AssignedAddress]
+) -> AssignedAddress | None:
     """Return the address assignment to make, or None if it is ambiguous and the agent must decide.
 
     `card` is the requested interface; `present` are the addresses of all interfaces.
     """
     address = wanted.address
-    networks = home(address, wanted.prefix, card.index if card else 0, routes)
+    networks = best_routes(address, wanted.prefix, card.index if card else 0, routes)
     if len(networks) > 1 or any(network.protocol != KERNEL_ROUTE for network in networks):
         return None
     network = networks[0] if networks else None
@@ -49,4 +51,4 @@ def place(wanted: Wanted, card: Card | None, routes: Iterable[Route], present: I
             broadcast = IPv4Address(wanted.broadcast)
     elif network:
         metric = network.metric
-    return Placed(index, address, prefix, broadcast, "", wanted.flags, metric, wanted.preferred)
+    return AssignedAddress(index, address, prefix, broadcast, "", wanted.flags, metric, wanted.preferred)

@@ -11,7 +11,7 @@ from ipaddress import ip_address
 
 from hashell.model.coverage.agents import ADDRESSES, NAMESPACE
 from hashell.ra.address.netlink import Address, Route
-from hashell.ra.address.place import home
+from hashell.ra.address.place import best_routes
 from hashell.ra.agent import AgentJob
 
 _PROVIDERS = ("heartbeat", "hashell")
@@ -23,7 +23,7 @@ class Target:
     card: str  # interface name; '' if the routes determine it
 
 
-def target(job: AgentJob) -> Target | None:
+def find_target(job: AgentJob) -> Target | None:
     """Return the job's virtual IP, or None if it has none, or one on loopback or in another network namespace."""
     name = ADDRESSES.get(job.agent.type) if job.agent.provider in _PROVIDERS else None
     if name is None or job.params.get(NAMESPACE):
@@ -37,9 +37,9 @@ def target(job: AgentJob) -> Target | None:
     return None if address.is_loopback else Target(address, job.params.get("nic", "").partition(":")[0])
 
 
-def card_of(wanted: Target, routes: Iterable[Route], name: Callable[[int], str]) -> str:
+def interface_for(wanted: Target, routes: Iterable[Route], name: Callable[[int], str]) -> str:
     """Return the address's interface name, or '' if no local network contains it, so that no agent can start it."""
     if wanted.card:
         return wanted.card
-    networks = home(wanted.address, 0, 0, routes)
+    networks = best_routes(wanted.address, 0, 0, routes)
     return name(networks[0].card) if networks else ""

@@ -41,7 +41,7 @@ _META, _OF_CLONES = "CRM_meta_", ("CRM_meta_clone", "CRM_meta_globally_unique")
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class AddressRequest:
     """A requested virtual IP. Fields that are 0 or '' are derived from its network."""
 
     address: Address
@@ -54,9 +54,9 @@ class Wanted:
     source_label: int = 0  # IPv6 address label that keeps it from being the default source address
 
 
-def read(parameters: Mapping[str, str]) -> Wanted | None:
+def parse_request(parameters: Mapping[str, str]) -> AddressRequest | None:
     """Parse IPaddr2 parameters, or return None if the agent must handle them."""
-    given = {name: value for name, value in parameters.items() if value and not _means_nothing(name)}
+    given = {name: value for name, value in parameters.items() if value and not _is_irrelevant(name)}
     if not all(name in _KNOWN and re.fullmatch(_KNOWN[name], value) for name, value in given.items()):
         return None
     address = _address(given.get("ip", ""))
@@ -68,17 +68,17 @@ def read(parameters: Mapping[str, str]) -> Wanted | None:
         if broadcast not in ("", "+") and _address(broadcast) is None:
             return None
         flags = NO_PREFIX_ROUTE if _true(given, "noprefixroute") else 0
-        return Wanted(address, prefix, card, label, broadcast, flags)
+        return AddressRequest(address, prefix, card, label, broadcast, flags)
     if label or broadcast:
         return None
     flags = (NO_PREFIX_ROUTE if _true(given, "noprefixroute") else 0) | (NO_DAD if _true(given, "nodad") else 0)
     lifetime = given.get("preferred_lft", "forever")
     preferred = FOREVER if lifetime == "forever" else min(int(lifetime), FOREVER)
     source_label = int(given.get("lvs_ipv6_addrlabel_value", "99")) if _true(given, "lvs_ipv6_addrlabel", "1") else 0
-    return Wanted(address, prefix, card, flags=flags, preferred=preferred, source_label=source_label)
+    return AddressRequest(address, prefix, card, flags=flags, preferred=preferred, source_label=source_label)
 
 
-def _means_nothing(name: str) -> bool:
+def _is_irrelevant(name: str) -> bool:
     return name == "crm_feature_set" or (name.startswith(_META) and not name.startswith(_OF_CLONES))
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.authoring.interruption import resources_of, taken_away
+from hashell.authoring.interruption import deleted_resources, resources_of
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import NotConnected, Note, failed
@@ -24,7 +24,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.xmltext import pretty
-from hashell.shell.commands.freeing import agree_to_edit
+from hashell.shell.commands.freeing import confirm_edit
 from hashell.shell.consequences import show_disruption
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.outcome import run_and_wait
@@ -38,10 +38,10 @@ def shadow_path(session: Session, name: str) -> Path:
     return find_shadow(session.environ(), name)
 
 
-def _existing(session: Session, name: str) -> Path:
+def _require_shadow(session: Session, name: str) -> Path:
     path = shadow_path(session, name)
     if not path.is_file():
-        known = shadows(session)
+        known = shadow_names(session)
         raise failed(
             f"there is no shadow CIB {name}",
             f"available: {' '.join(known)}" if known else "see: cib new",
@@ -50,7 +50,7 @@ def _existing(session: Session, name: str) -> Path:
     return path
 
 
-def shadows(session: Session) -> list[str]:
+def shadow_names(session: Session) -> list[str]:
     """Return the names of the existing shadow CIBs."""
     try:
         return list_shadows(session.environ())
@@ -63,14 +63,14 @@ def _source(session: Session) -> Source:
     return find_source(session.base_environ())
 
 
-async def _origin(session: Session) -> Cluster:
+async def _open_origin(session: Session) -> Cluster:
     cluster = await open_cluster(_source(session))
     cluster.purpose = session.command
     return cluster
 
 
-async def _cib_of(session: Session) -> etree._Element:
-    cluster = await _origin(session)
+async def _fetch_origin(session: Session) -> etree._Element:
+    cluster = await _open_origin(session)
     try:
         return await cluster.cib()
     finally:
@@ -80,12 +80,12 @@ async def _cib_of(session: Session) -> etree._Element:
 def _read_origin(session: Session) -> etree._Element:
     """Return the live CIB, or the last saved one if the cluster is stopped. Raises HashellError."""
     try:
-        return session.run(_cib_of(session))
+        return session.run(_fetch_origin(session))
     except HashellError as error:
-        return session.connection.read_instead(_source(session), error)
+        return session.connection.read_saved_cib(_source(session), error)
 
 
-def _empty() -> etree._Element:
+def _build_empty_cib() -> etree._Element:
     """Return an empty CIB, like the one that crm_shadow creates."""
     cib = etree.Element(
         "cib",
@@ -135,7 +135,7 @@ def new(session: Session, words: list[str]) -> None:
             reason="shadow-exists",
         )
     try:
-        cib = _empty() if "empty" in options else _read_origin(session)
+        cib = _build_empty_cib() if "empty" in options else _read_origin(session)
     except HashellError as error:
         if isinstance(error.diagnostics[0], NotConnected):
             raise HashellError(
@@ -170,14 +170,14 @@ def use(session: Session, words: list[str]) -> None:
     names = [word for word in words if word != "withstatus"]
     name = names[0] if names else "live"
     if name != "live":
-        path = _existing(session, name)
+        path = _require_shadow(session, name)
         if "withstatus" in words:
-            _write(path, _with_state(session.run(_file(path)), _read_origin(session)), True)
+            _write(path, _replace_status(session.run(_read_cib_file(path)), _read_origin(session)), True)
     _switch(session, "" if name == "live" else name)
     session.ignore_shadow = name == "live"
 
 
-def _with_state(cib: etree._Element, origin: etree._Element) -> etree._Element:
+def _replace_status(cib: etree._Element, origin: etree._Element) -> etree._Element:
     """Replace the status section of `cib` with that of `origin`, and return `cib`."""
     old, state = cib.find("status"), origin.find("status")
     if old is not None and state is not None:
@@ -185,7 +185,7 @@ def _with_state(cib: etree._Element, origin: etree._Element) -> etree._Element:
     return cib
 
 
-def _current(session: Session, words: list[str]) -> str:
+def _current_shadow(session: Session, words: list[str]) -> str:
     name = words[0] if words else session.options.shadow or session.environ().get("CIB_shadow", "")
     if not name:
         how = f"name one: hashell -c NAME {session.command}" if session.one_line else "cib use NAME"
@@ -194,13 +194,13 @@ def _current(session: Session, words: list[str]) -> str:
 
 
 def commit(session: Session, words: list[str]) -> ExitCode:
-    name = _current(session, words)
-    path = _existing(session, name)
-    lost = session.run(_lost(session, path))
+    name = _current_shadow(session, words)
+    path = _require_shadow(session, name)
+    lost = session.run(_find_running_deleted(session, path))
     if lost:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
         session.confirm(f"The shadow CIB {name} lacks running resources: {names}. Stop and delete them")
-    take = _taking(path, session.run(_file(path)))
+    take = _build_replacement(path, session.run(_read_cib_file(path)))
     with session.bypass_shadow():
 
         def send() -> ExitCode:
@@ -209,7 +209,7 @@ def commit(session: Session, words: list[str]) -> ExitCode:
             take(after)
             _refuse_new_cycles(Cib(before), after, force=session.options.force)
             show_disruption(session, after.root)
-            agree_to_edit(session, before, take)
+            confirm_edit(session, before, take)
             session.connection.change(take)
             session.note(f"committed the shadow CIB {name} to the cluster")
             return ExitCode.OK
@@ -224,17 +224,17 @@ def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
         raise HashellError(*new)
 
 
-async def _lost(session: Session, path: Path) -> list[str]:
+async def _find_running_deleted(session: Session, path: Path) -> list[str]:
     """Return the running resources that committing a shadow CIB would delete, such as those added after it was made.
 
     Raises HashellError if there are some and the shadow CIB has no resources at all.
     """
     from hashell.status.board.build import read_board
 
-    wanted, cluster = await _file(path), await _origin(session)
+    wanted, cluster = await _read_cib_file(path), await _open_origin(session)
     try:
         active = {view.id for view in (await read_board(cluster)).resources if view.nodes}
-        lost = [name for name in taken_away(await cluster.cib(), wanted) if name in active]
+        lost = [name for name in deleted_resources(await cluster.cib(), wanted) if name in active]
     finally:
         await cluster.close()
     if lost and not resources_of(wanted):
@@ -246,7 +246,7 @@ async def _lost(session: Session, path: Path) -> list[str]:
     return lost
 
 
-def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
+def _build_replacement(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
     """Return an edit that replaces a CIB's configuration with that of `wanted`. Raises HashellError if it has none."""
     configuration = wanted.find("configuration")
     if configuration is None:
@@ -263,26 +263,26 @@ def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
 
 
 def diff(session: Session, words: list[str]) -> None:
-    path = _existing(session, _current(session, words))
-    ours = Configuration(session.run(_file(path))).show(reveal=True).splitlines()
+    path = _require_shadow(session, _current_shadow(session, words))
+    ours = Configuration(session.run(_read_cib_file(path))).show(reveal=True).splitlines()
     theirs = Configuration(_read_origin(session)).show(reveal=True).splitlines()
     for line in list(difflib.unified_diff(theirs, ours, lineterm=""))[2:]:
         session.out(line)
 
 
-async def _file(path: Path) -> etree._Element:
+async def _read_cib_file(path: Path) -> etree._Element:
     cluster = await open_cluster(FileSource(path))
     return await cluster.cib()
 
 
 def reset(session: Session, words: list[str]) -> None:
-    path = _existing(session, words[0])
+    path = _require_shadow(session, words[0])
     _write(path, _read_origin(session), False)
     session.note(f"copied the configuration of the cluster to {words[0]}")
 
 
 def delete(session: Session, words: list[str]) -> None:
-    path = _existing(session, words[0])
+    path = _require_shadow(session, words[0])
     if session.options.shadow == words[0]:
         raise failed(f"{words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
     try:
@@ -293,22 +293,22 @@ def delete(session: Session, words: list[str]) -> None:
 
 
 def list_(session: Session, words: list[str]) -> None:
-    for name in shadows(session):
+    for name in shadow_names(session):
         session.out(name + (" (in use)" if name == session.options.shadow else ""))
 
 
 def import_(session: Session, words: list[str]) -> None:
     source = Path(words[0])
     if not source.exists() and words[0].isdigit():
-        from hashell.shell.commands.history import records
+        from hashell.shell.commands.history import session_records
 
-        source = records(session).choose(words[0]).path
+        source = session_records(session).choose(words[0]).path
     name = words[1] if len(words) > 1 else source.name.split(".")[0]
-    take_in(session, source, name)
+    import_shadow(session, source, name)
     _switch(session, name, f"imported from {source}")
 
 
-def take_in(session: Session, source: Path, name: str) -> None:
+def import_shadow(session: Session, source: Path, name: str) -> None:
     """Create a shadow CIB from a saved scheduler input or another CIB file. Raises HashellError."""
     from hashell.status.history.records import read_input
 

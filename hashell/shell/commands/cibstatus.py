@@ -35,7 +35,7 @@ _RCS = {"success": 0, "unknown": 1, "generic": 1, "args": 2, "unimplemented": 3,
 _STATUS = {"pending": -1, "done": 0, "cancelled": 1, "timeout": 2, "notsupported": 3, "error": 4}
 
 
-def _trial(session: Session) -> TrialStatus:
+def _simulated_status(session: Session) -> TrialStatus:
     """Return the session's simulated status, which defaults to the live status."""
     found = session.trial
     if found is None or (found.live and not found.changed):
@@ -46,7 +46,7 @@ def _trial(session: Session) -> TrialStatus:
 def with_trial_status(session: Session, cib: Element) -> Element:
     """Return the CIB with the status that this session loaded or changed, if any."""
     trial = session.trial
-    return trial.given_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
+    return trial.apply_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
 
 
 def _file(session: Session, name: str) -> Path:
@@ -58,12 +58,12 @@ def load(session: Session, words: list[str]) -> None:
     if words[0] != "live":
         path = _file(session, words[0])
         session.trial = TrialStatus.of(read_input(path), words[0])
-    session.note(f"status loaded from {_trial(session).origin}")
+    session.note(f"status loaded from {_simulated_status(session).origin}")
 
 
 def save(session: Session, words: list[str]) -> None:
     """Save the status. In an existing CIB file only the status is replaced; a new file also gets the configuration."""
-    trial = _trial(session)
+    trial = _simulated_status(session)
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
         raise failed(
@@ -80,7 +80,7 @@ def save(session: Session, words: list[str]) -> None:
         raise failed(f"{path} already exists and is not a CIB", "name another file", reason="file-exists")
     base = there if there is not None else session.workspace.config.root if trial.live else trial.cib
     try:
-        write_atomically(path, pretty(trial.given_to(base)))
+        write_atomically(path, pretty(trial.apply_to(base)))
     except OSError as error:
         raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
     session.note(f"{path} written")
@@ -91,30 +91,30 @@ def origin(session: Session, words: list[str]) -> None:
     session.out(session.trial.origin if session.trial is not None else session.cib_name())
 
 
-def _text(cib: Element) -> str:
+def _status_xml(cib: Element) -> str:
     status = cib.find("status")
     return pretty(status) if status is not None else ""
 
 
 def show(session: Session, words: list[str]) -> None:
-    trial = _trial(session)
+    trial = _simulated_status(session)
     if words == ["changed"]:
         if (quorum := trial.cib.get("have-quorum", "0")) != trial.original.get("have-quorum", "0"):
             session.out(f"quorum {str(is_true(quorum)).lower()}")
-        before, after = _text(trial.original).splitlines(), _text(trial.cib).splitlines()
+        before, after = _status_xml(trial.original).splitlines(), _status_xml(trial.cib).splitlines()
         for line in list(difflib.unified_diff(before, after, lineterm=""))[2:]:
             session.out(line)
         return
-    session.out(_text(trial.cib).rstrip("\n"))
+    session.out(_status_xml(trial.cib).rstrip("\n"))
 
 
 def _inject(session: Session, **changes: object) -> None:
     from hashell.status.simulation.events import Injections
-    from hashell.status.simulation.inject import injected
+    from hashell.status.simulation.inject import copy_with_injections
 
-    trial = _trial(session)
+    trial = _simulated_status(session)
     wanted = replace(Injections(), **changes)  # type: ignore[arg-type]
-    trial.cib, done = injected(trial.cib, wanted, session.note)
+    trial.cib, done = copy_with_injections(trial.cib, wanted, session.note)
     for line in done:
         session.note(line)
     if session.one_line:
@@ -140,7 +140,7 @@ def node(session: Session, words: list[str]) -> None:
                 problem=f"invalid node state '{words[1]}'",
             )
         )
-    known = [n.get("uname") for n in _trial(session).cib.iterfind("configuration/nodes/node")]
+    known = [n.get("uname") for n in _simulated_status(session).cib.iterfind("configuration/nodes/node")]
     if words[0] not in known:
         raise failed(
             f"node {words[0]} does not exist", f"nodes: {' '.join(str(n) for n in known)}", reason="no-such-node"
@@ -169,13 +169,15 @@ def op(session: Session, words: list[str]) -> None:
     if name not in OPERATIONS:
         raise failed(f"unknown operation '{name}'", f"operations: {' '.join(OPERATIONS)}", reason="invalid-value")
     resource = words[1]
-    cib = _trial(session).cib
+    cib = _simulated_status(session).cib
     element = next((e for e in cib.iter("primitive") if e.get("id") == resource), None)
     if element is None:
         raise failed(
             f"primitive {resource} does not exist", "`resource status` lists the resources", reason="no-such-resource"
         )
-    rc, state, target = _outcome(words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")])
+    rc, state, target = _parse_op_arguments(
+        words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")]
+    )
     configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
     span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
     task = "monitor" if name == "probe" else name
@@ -186,10 +188,10 @@ def op(session: Session, words: list[str]) -> None:
         )
     _inject(session, operations=(injection,))
     if state is not None:
-        _trial(session).set_operation_status(target, resource, task, str(span), str(state))
+        _simulated_status(session).set_operation_status(target, resource, task, str(span), str(state))
 
 
-def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
+def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
     """Parse arguments into (return code, operation status, node). Raises HashellError."""
     rc = state = None
     target = ""
@@ -227,8 +229,8 @@ def run(session: Session, words: list[str]) -> None:
     """Print the actions of the next transition for the simulated status."""
     from hashell.status.simulation.plans import plan_of, score_lines
 
-    _known(words, "run")
-    cib = _trial(session).cib
+    _check_arguments(words, "run")
+    cib = _simulated_status(session).cib
     for line in plan_of(cib).lines():
         session.out(line)
     if {"scores", "utilization"} & set(words):
@@ -236,7 +238,7 @@ def run(session: Session, words: list[str]) -> None:
             session.out(line)
 
 
-def _known(words: list[str], command: str) -> None:
+def _check_arguments(words: list[str], command: str) -> None:
     for word in words:
         if word not in ("nograph", "scores", "utilization") and word.strip("v"):
             raise HashellError(
@@ -253,12 +255,12 @@ def simulate(session: Session, words: list[str]) -> None:
     from hashell.status.simulation.run import Request, Simulation
     from hashell.status.times import host_now
 
-    _known(words, "simulate")
+    _check_arguments(words, "simulate")
     texts: list[str] = []
     request = Request(
         schedule=True, execute=True, show_scores="scores" in words, show_utilization="utilization" in words
     )
-    work = Simulation(copy.deepcopy(_trial(session).cib), request, host_now(), texts.append, texts.append)
+    work = Simulation(copy.deepcopy(_simulated_status(session).cib), request, host_now(), texts.append, texts.append)
     work.status()
     work.decide()
     work.show_summary()

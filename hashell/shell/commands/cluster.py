@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import all_hosts, chosen_hosts, own_cluster, this_machine
+from hashell.client.hosts import all_hosts, chosen_hosts, local_hostname, read_local_conf
 from hashell.client.remotenode import own_remote_node
 from hashell.client.source import LiveSource, is_running
 from hashell.client.voter import nodes_to_ask
@@ -21,7 +21,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.leaving import agree_to_start_voters, agree_to_stop
+from hashell.shell.commands.leaving import confirm_stop, confirm_voter_start
 from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -37,16 +37,16 @@ _POLL_SECONDS = 0.2
 _SERVING_POLLS = 150
 
 
-def _folder(session: Session) -> Path:
+def _embedded_directory(session: Session) -> Path:
     return embedded_dir(session.environ())
 
 
-def embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
+def open_embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
     """Return the user's embedded cluster, or None if there is none and `nodes` is not given."""
     from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
 
     try:
-        return EmbeddedCluster(_folder(session), nodes, remotes=remotes)
+        return EmbeddedCluster(_embedded_directory(session), nodes, remotes=remotes)
     except HashellError as error:
         said = error.diagnostics[0]
         if nodes is None and isinstance(said, NoCluster) and not said.reason:
@@ -54,13 +54,13 @@ def embedded(session: Session, nodes: int | None = None, remotes: int | None = N
         raise
 
 
-def _running(session: Session) -> EmbeddedCluster | None:
+def _find_running_embedded(session: Session) -> EmbeddedCluster | None:
     """Return the embedded cluster if any of its nodes is running, else None."""
-    cluster = embedded(session)
+    cluster = open_embedded(session)
     return cluster if cluster is not None and any(n.running for n in cluster.status()) else None
 
 
-def _count(text: str, usage: str, of: str) -> int:
+def _parse_count(text: str, usage: str, of: str) -> int:
     """Parse a count of nodes. Raises HashellError if it is not a number."""
     if not text.isdecimal():
         command = f"cluster.{usage.partition(' ')[0]}"
@@ -69,7 +69,7 @@ def _count(text: str, usage: str, of: str) -> int:
     return int(text)
 
 
-def _arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
+def _parse_node_arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
     """Return the node count of --embedded (default 3, None without the option), and the node names or --all.
 
     Raises HashellError.
@@ -80,21 +80,21 @@ def _arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
     count = words.get("--embedded")
     if count.startswith(("node", "remote")):  # the number was omitted, and a node's name follows
         return 3, [count, *names]
-    return _count(count, f"{command} [--embedded [N]] [--all|NODE…]", "nodes"), names
+    return _parse_count(count, f"{command} [--embedded [N]] [--all|NODE…]", "nodes"), names
 
 
 def start(session: Session, words: Arguments) -> ExitCode:
     usage = "start --embedded [N] --remotes N"
-    remotes = _count(words.get("--remotes"), usage, "remote nodes") if words.has("--remotes") else None
-    count, names = _arguments(words, "start")
+    remotes = _parse_count(words.get("--remotes"), usage, "remote nodes") if words.has("--remotes") else None
+    count, names = _parse_node_arguments(words, "start")
     session.end_line()
     wanted = count is not None or remotes is not None or names or not _is_node()
-    cluster = embedded(session, count, remotes) if wanted else None
+    cluster = open_embedded(session, count, remotes) if wanted else None
     if cluster is None:
-        agree_to_start_voters(session, names)
+        confirm_voter_start(session, names)
         session.end_line()
-        return _on_machines(session, "start", names)
-    names = _named(names)
+        return _control_hosts(session, "start", names)
+    names = _explicit_names(names)
     baseline = take_baseline(session) if session.options.wait else None
     session.end_line()
     for name in names:
@@ -104,8 +104,8 @@ def start(session: Session, words: Arguments) -> ExitCode:
         if cluster.is_new:
             forget_changes(cluster.node_settings(cluster.names[0]))
         _switch_nodes(session, cluster, cluster.start())
-        session.run(_serving(cluster))
-        _tell_started(session, cluster)
+        session.run(_wait_for_cibs(cluster))
+        _report_started(session, cluster)
     return wait_for_transition(session, baseline or take_baseline(session)) if session.options.wait else ExitCode.OK
 
 
@@ -130,7 +130,7 @@ def forget_changes(node: NodeSettings) -> None:
     Record(LiveSource(node)).forget()
 
 
-def _tell_started(session: Session, cluster: EmbeddedCluster) -> None:
+def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
     from hashell.stack.embedded.layout import own_agents
 
     session.note(f"{len(cluster.names)} embedded nodes are running: {' '.join(cluster.names)}")
@@ -159,18 +159,18 @@ def _is_node() -> bool:
     return NodeSettings().corosync_conf.exists()
 
 
-def _named(names: list[str]) -> list[str]:
+def _explicit_names(names: list[str]) -> list[str]:
     """Return the named nodes, or [] for all nodes."""
     return [] if ALL in names else names
 
 
-def for_members(session: Session, command: str) -> None:
+def refuse_on_remote_node(session: Session, command: str) -> None:
     """Raise HashellError if this host is a remote node, suggesting to run `command` on a cluster member."""
     if (own := session.run(own_remote_node(NodeSettings()))) is not None:
         raise own.refusal(command)
 
 
-def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
+def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
     """Start, stop or restart (`verb`) the cluster services on the named hosts, by default this one.
 
     agreed: the user has accepted any outage; otherwise each host checks for one itself.
@@ -178,10 +178,10 @@ def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool 
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
         session.note(f"this host is {own.words}; its daemon is running")
         return ExitCode.OK
-    for_members(session, f"resource {verb} NODE")
+    refuse_on_remote_node(session, f"resource {verb} NODE")
     if names:
-        hosts, voters = chosen_hosts(session.environ(), _named(names)), voters_by_id(session).values()
-        node.on_machines(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
+        hosts, voters = chosen_hosts(session.environ(), _explicit_names(names)), voters_by_id(session).values()
+        node.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
     elif verb == "start":
         node.start(session.tell)
     else:
@@ -189,7 +189,7 @@ def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool 
     return ExitCode.OK
 
 
-async def _serving(cluster: EmbeddedCluster) -> None:
+async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
     """Wait until every node's CIB is readable, so that the next command finds the cluster."""
     for name in cluster.names:
         for _ in range(_SERVING_POLLS):
@@ -215,27 +215,27 @@ def _warn_of_unstored_changes(session: Session) -> None:
         session.run(warn())
 
 
-def _agreed(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
+def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
     """Have the user confirm any outage from stopping the nodes. Return False if this host cannot predict the effect.
 
     Raises HashellError if the user declines.
     """
     _warn_of_unstored_changes(session)
     every = ALL in names or (cluster is not None and not names)
-    return every or agree_to_stop(session, names or [this_machine()])
+    return every or confirm_stop(session, names or [local_hostname()])
 
 
 def stop(session: Session, words: Arguments) -> ExitCode:
-    _, names = _arguments(words, "stop")
-    cluster = embedded(session) if names else _running(session)
-    return _stop(session, cluster, names, agreed=_agreed(session, cluster, names))
+    _, names = _parse_node_arguments(words, "stop")
+    cluster = open_embedded(session) if names else _find_running_embedded(session)
+    return _stop(session, cluster, names, agreed=_confirm_stop(session, cluster, names))
 
 
 def _stop(session: Session, cluster: EmbeddedCluster | None, names: list[str], *, agreed: bool) -> ExitCode:
     session.end_line()
     if cluster is None:
-        return _on_machines(session, "stop", names, agreed=agreed)
-    names = _named(names)
+        return _control_hosts(session, "stop", names, agreed=agreed)
+    names = _explicit_names(names)
     for name in names:
         _switch_nodes(session, cluster, cluster.stop_node(name))
         session.note(f"{name} is stopped")
@@ -247,14 +247,14 @@ def _stop(session: Session, cluster: EmbeddedCluster | None, names: list[str], *
 
 
 def restart(session: Session, words: Arguments) -> ExitCode:
-    cluster = _running(session)
+    cluster = _find_running_embedded(session)
     if cluster is None:
         _check_restart(session, words)
-    count, names = _arguments(words, "restart")
+    count, names = _parse_node_arguments(words, "restart")
     is_specific = bool(names) or count is not None
-    agreed = _agreed(session, cluster, names)
+    agreed = _confirm_stop(session, cluster, names)
     if cluster is None and is_specific:
-        return _on_machines(session, "restart", names, agreed=agreed)
+        return _control_hosts(session, "restart", names, agreed=agreed)
     _stop(session, cluster, names, agreed=agreed)
     if cluster is None:
         return start(session, Arguments())
@@ -265,16 +265,16 @@ def _check_restart(session: Session, words: Arguments) -> None:
     """Raise HashellError if a node's configuration files would prevent it from starting again."""
     from hashell.deploy.ring.conffile import check_files
 
-    names = _arguments(words, "restart")[1]
+    names = _parse_node_arguments(words, "restart")[1]
     if names:
-        check_files(session.tell, chosen_hosts(session.environ(), _named(names)))
+        check_files(session.tell, chosen_hosts(session.environ(), _explicit_names(names)))
     elif _is_node():
         check_files(session.tell, [h for h in all_hosts(session.environ()) if h.local])
 
 
 def kill(session: Session, words: list[str]) -> None:
     """Simulate a power failure of an embedded node."""
-    cluster = embedded(session)
+    cluster = open_embedded(session)
     if cluster is None:
         raise failed(
             "cluster kill is for embedded nodes, and there are none",
@@ -288,7 +288,7 @@ def kill(session: Session, words: list[str]) -> None:
 
 
 def destroy(session: Session, words: list[str]) -> ExitCode:
-    cluster = embedded(session)
+    cluster = open_embedded(session)
     if cluster is None:
         node = NodeSettings().corosync_conf.exists()
         leave = "to remove a real node, run on another node: hashell cluster remove NODE"
@@ -308,7 +308,7 @@ def destroy(session: Session, words: list[str]) -> ExitCode:
 
 
 def status(session: Session, words: list[str]) -> ExitCode:
-    cluster = embedded(session)
+    cluster = open_embedded(session)
     running = False
     for one in cluster.status() if cluster is not None else []:
         state = f"running, {one.processes} processes" if one.running else "stopped"
@@ -320,14 +320,14 @@ def status(session: Session, words: list[str]) -> ExitCode:
     if (own := session.run(own_remote_node(NodeSettings()))) is not None:
         session.out(f"this host: {own.words}")
         return ExitCode.OK if running or own.name else ExitCode.NOT_RUNNING
-    state, here = _own_part(NodeSettings())
+    state, here = _describe_local_state(NodeSettings())
     session.out(f"this host: {state}")
     if here:
-        _tell_ring(session)
+        _print_link_status(session)
     return ExitCode.OK if running or here else ExitCode.NOT_RUNNING
 
 
-def _own_part(own: NodeSettings) -> tuple[str, bool]:
+def _describe_local_state(own: NodeSettings) -> tuple[str, bool]:
     """Return a description of this host's cluster state, and whether it is an active member."""
     if is_running(own):
         return "running", True
@@ -339,9 +339,9 @@ def _own_part(own: NodeSettings) -> tuple[str, bool]:
     return ("running; it votes, and runs no resources", True) if ask else ("starting", False)
 
 
-def _tell_ring(session: Session) -> None:
+def _print_link_status(session: Session) -> None:
     """Print the cluster name and link status, or the error if the user may not read them."""
-    own = own_cluster(NodeSettings())
+    own = read_local_conf(NodeSettings())
     if own is not None:
         session.out(f"cluster: {own.cluster}")
     try:
@@ -367,7 +367,7 @@ def wait(session: Session, words: list[str]) -> ExitCode:
     return wait_for_startup(session, float(text))
 
 
-def _at_boot(session: Session, words: Arguments, verb: str) -> ExitCode:
+def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:
     hosts = chosen_hosts(session.environ(), words)
     if not words and not words.has(ALL):
         hosts = [host for host in hosts if host.local]
@@ -386,8 +386,8 @@ def _at_boot(session: Session, words: Arguments, verb: str) -> ExitCode:
 
 
 def enable(session: Session, words: Arguments) -> ExitCode:
-    return _at_boot(session, words, "enable")
+    return _set_autostart(session, words, "enable")
 
 
 def disable(session: Session, words: Arguments) -> ExitCode:
-    return _at_boot(session, words, "disable")
+    return _set_autostart(session, words, "disable")

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 
-from hashell.authoring.interruption import refuse_members
+from hashell.authoring.interruption import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import objects, operations
@@ -16,12 +16,12 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.values import is_true
 from hashell.model.xmltext import pretty
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.freeing import agree_to_commit
-from hashell.shell.consequences import disturbs, tell_plan
+from hashell.shell.commands.freeing import confirm_commit
+from hashell.shell.consequences import preview_if_disruptive, print_plan
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.goals import Goal, State
-from hashell.shell.interruption import refuse_interruption, running
-from hashell.shell.lease import silent_now
+from hashell.shell.interruption import find_running, refuse_deleting_running
+from hashell.shell.lease import read_expired_node_ids
 from hashell.shell.session import Session
 
 # -- objects and their checks ------------------------------------------------------------------------------------
@@ -48,7 +48,7 @@ def show(session: Session, words: list[str]) -> None:
     if text:
         from hashell.shell.colour import colour_statements
 
-        coloured = session.output.coloured(session.output.stdout)
+        coloured = session.output.uses_colour(session.output.stdout)
         session.page(colour_statements(text, session.preferences.get("color.scheme")) if coloured else text)
 
 
@@ -71,9 +71,9 @@ def get_property(session: Session, words: Arguments) -> None:
 
     truth = words.has("--true")
     if not words:
-        from hashell.shell.commands.ra import property_names
+        from hashell.shell.commands.ra import print_property_names
 
-        property_names(session)
+        print_property_names(session)
     for name in words:
         value = session.workspace.config.query.options().get(name)
         option = PROPERTIES.get(name)
@@ -153,7 +153,7 @@ def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") 
     with space.change() as before:
         edit(space.config)
         if forced:
-            refuse_interruption(session, before, forced)
+            refuse_deleting_running(session, before, forced)
 
 
 def delete(session: Session, words: Arguments) -> None:
@@ -168,7 +168,7 @@ def delete(session: Session, words: Arguments) -> None:
     names = [name for name in names if session.workspace.config.find(name) is not None]
     if names:
         if not (force or session.is_file):
-            refuse_members(session.workspace.present(), names)
+            refuse_deleting_active_nodes(session.workspace.present(), names)
         _edit(
             session,
             lambda cib: objects.delete(cib, names),
@@ -184,7 +184,7 @@ def delete(session: Session, words: Arguments) -> None:
 def rename(session: Session, words: list[str]) -> None:
     element = session.workspace.config.get(words[0])
     if (
-        element.tag != "group" and not session.options.force and running(session, words[:1])
+        element.tag != "group" and not session.options.force and find_running(session, words[:1])
     ):  # the cluster would start a second instance under the new name
         raise failed(
             f"resource {words[0]} is running, can't rename it",
@@ -209,7 +209,7 @@ def set_value(session: Session, words: list[str]) -> None:
 
 
 def default_timeouts(session: Session, words: list[str]) -> None:
-    _edit(session, lambda cib: operations.default_timeouts(cib, words, session.workspace.agents))
+    _edit(session, lambda cib: operations.apply_advised_timeouts(cib, words, session.workspace.agents))
 
 
 def erase(session: Session, words: Arguments) -> None:
@@ -262,12 +262,12 @@ def commit(session: Session, words: Arguments) -> None:
         session.note("apparently there is nothing to commit")
         session.note("try changing something first")
         return
-    disturbing = disturbs(session, replace="replace" in words)
+    disturbing = preview_if_disruptive(session, replace="replace" in words)
     if disturbing and session.interactive and not session.ask("Do you want to commit this?"):
         session.note("not committed; the changes are still pending")
         return
     if "force" not in words:
-        agree_to_commit(session, replace="replace" in words)
+        confirm_commit(session, replace="replace" in words)
     _expect_loaded(session)
     space.commit(force="force" in words, replace="replace" in words)
 
@@ -279,12 +279,12 @@ def _expect_loaded(session: Session) -> None:
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
-    from hashell.status.simulation.forgiven import plan_in_the_end
+    from hashell.status.simulation.forgiven import plan_after_cleanup
 
     space = session.workspace
     cib = space.outcome(replace=replace)
-    plan = plan_in_the_end(cib, silent_now(session, cib))
-    tell_plan(session, plan, replace=replace)
+    plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
+    print_plan(session, plan, replace=replace)
     space.mark_planned(plan)
 
 
@@ -299,7 +299,7 @@ def leave(session: Session) -> bool:
         session.out("There are changes pending:")
         diff(session, [])
         try:
-            disturbs(session)
+            preview_if_disruptive(session)
         except HashellError as error:
             session.tell(*error.diagnostics)
         try:
@@ -329,9 +329,9 @@ def leave(session: Session) -> bool:
     disturbing = False
     if not session.interactive:
         with suppress(HashellError):  # the commit hits the same error and reports it
-            disturbing = disturbs(session)
+            disturbing = preview_if_disruptive(session)
     try:
-        agree_to_commit(session)
+        confirm_commit(session)
         _expect_loaded(session)
         session.workspace.commit(last=True)
         if disturbing:
@@ -355,11 +355,11 @@ def ptest(session: Session, words: list[str]) -> None:
                 )
             )
     from hashell.shell.commands.cibstatus import with_trial_status
-    from hashell.status.simulation.forgiven import plan_in_the_end
+    from hashell.status.simulation.forgiven import plan_after_cleanup
     from hashell.status.simulation.plans import score_lines
 
     cib = with_trial_status(session, session.workspace.outcome())
-    plan = plan_in_the_end(cib, silent_now(session, cib))
+    plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
     if "actions" in words and not any(plan):
         session.tell(Warned(message="no actions found", hint="nothing would change"))
     for line in plan.lines():

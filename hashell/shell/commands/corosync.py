@@ -44,7 +44,7 @@ def _settings(session: Session) -> NodeSettings:
     return source.settings
 
 
-def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
+def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
     from hashell.status.ring.errors import translate_errors
 
@@ -52,29 +52,29 @@ def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
         return session.run(work)
 
 
-def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
+def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
     """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
     from hashell.status.ring.services import read_map
 
     settings = _settings(session)
     if settings.embedded:
         return None
-    found = answer(session, read_map(settings, keys))
+    found = query_membership(session, read_map(settings, keys))
     return [str(found.get(key) or "") for key in keys]
 
 
-def may_race(session: Session) -> bool:
+def has_fence_race(session: Session) -> bool:
     """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
-    from hashell.grammar.fencingrace import fence_at_once
+    from hashell.grammar.fencingrace import has_fence_race as fence_at_once
 
-    return fence_at_once(session.cib()) and ring_values(session, ("quorum.two_node",)) == ["1"]
+    return fence_at_once(session.cib()) and read_cmap_values(session, ("quorum.two_node",)) == ["1"]
 
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
     from hashell.status.ring.services import node_list
 
-    return {node.name: node.addresses for node in answer(session, node_list(_settings(session))).values()}
+    return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
 
 
 def status(session: Session, words: list[str]) -> None:
@@ -82,7 +82,7 @@ def status(session: Session, words: list[str]) -> None:
     form = session.options.form
     settings = _settings(session)
     kind = words[0] if words else "ring"
-    parts = {"quorum": _quorum, "cpg": _cpg, "qdevice": _device, "qnetd": _server}
+    parts = {"quorum": _print_quorum, "cpg": _print_cpg, "qdevice": _print_qdevice, "qnetd": _print_qnetd}
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
@@ -91,18 +91,18 @@ def status(session: Session, words: list[str]) -> None:
         view = _view(session, settings)
         session.out({"text": forms.status_text, "json": forms.status_json, "xml": forms.status_xml}[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
-            from hashell.deploy.ring.former import removal_here
+            from hashell.deploy.ring.former import detect_local_removal
 
-            removed = removal_here(session.environ())
+            removed = detect_local_removal(session.environ())
             session.tell(*([removed] if removed is not None else []))
     elif form == "text":
         parts[kind](session, settings)
     else:
-        _, lines = session.output.collected(lambda: parts[kind](session, settings))
+        _, lines = session.output.capture(lambda: parts[kind](session, settings))
         replace(session.output, form=form).document("corosync status", int(ExitCode.OK), lines)
 
 
-def _server(session: Session, _settings: NodeSettings) -> None:
+def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
     from hashell.deploy.ring.quorumdevice import server_status
 
     session.out(server_status(all_hosts(session.environ())))
@@ -120,13 +120,13 @@ def tune(session: Session, words: list[str]) -> None:
 def _view(session: Session, settings: NodeSettings) -> RingView:
     from hashell.status.ring.collect import collect
 
-    return answer(session, collect(settings))
+    return query_membership(session, collect(settings))
 
 
-def _quorum(session: Session, settings: NodeSettings) -> None:
+def _print_quorum(session: Session, settings: NodeSettings) -> None:
     from hashell.status.ring.services import quorum, read_membership
 
-    found = answer(session, quorum(settings))
+    found = query_membership(session, quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
     session.out(f"expected votes: {found.expected}")
     session.out(f"total votes:    {found.total}")
@@ -134,16 +134,16 @@ def _quorum(session: Session, settings: NodeSettings) -> None:
     for node in found.nodes:
         session.out(f"  {node.name} ({node.nodeid}): {node.votes} vote{'s' * (node.votes != 1)}, {node.state}")
     if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).waits_for_all:
-        session.out(session.directed(f"\n{membership.describe_wait()}; see `help Quorum`"))
+        session.out(session.adapt_hint(f"\n{membership.describe_wait()}; see `help Quorum`"))
 
 
-def _device(session: Session, settings: NodeSettings) -> None:
+def _print_qdevice(session: Session, settings: NodeSettings) -> None:
     """Print this node's quorum device configuration, and whether the device is voting."""
-    from hashell.deploy.ring.quorumdevice import configured
+    from hashell.deploy.ring.quorumdevice import require_device
     from hashell.status.ring.services import device_votes
 
-    text = configured(all_hosts(session.environ()))
-    votes = {True: "yes", False: "no", None: "not running"}[answer(session, device_votes(settings))]
+    text = require_device(all_hosts(session.environ()))
+    votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, device_votes(settings))]
     net = dict(line.split(": ", 1) for line in text.get("quorum.device.net"))
     session.out(
         "\n".join(
@@ -157,10 +157,10 @@ def _device(session: Session, settings: NodeSettings) -> None:
     )
 
 
-def _cpg(session: Session, settings: NodeSettings) -> None:
+def _print_cpg(session: Session, settings: NodeSettings) -> None:
     from hashell.status.ring.services import processes
 
-    for one in answer(session, processes(settings)):
+    for one in query_membership(session, processes(settings)):
         session.out(f"{one.group:<24} {one.node}  pid {one.pid}")
 
 
@@ -179,7 +179,7 @@ def get(session: Session, words: list[str]) -> None:
         return
     from hashell.status.ring.services import read_map
 
-    found = answer(session, read_map(_settings(session), prefix=words[0]))
+    found = query_membership(session, read_map(_settings(session), prefix=words[0]))
     if not found:
         raise failed(f"no key begins with {words[0]}", "try: corosync get nodelist.", reason="no-such-key")
     session.out("\n".join(f"{key} = {value}" for key, value in found.items()))
@@ -190,26 +190,26 @@ def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object
     from hashell.status.ring.services import read_map
 
     sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
-    return [answer(session, read_map(settings, prefix=section)) for section in sections]
+    return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
 
 
 def reload(session: Session, words: list[str]) -> None:
-    from hashell.deploy.ring.conffile import check_files, restart_for
+    from hashell.deploy.ring.conffile import check_files, restart_hint
     from hashell.shell.timing import warn_of_unsafe_timing
-    from hashell.stack.corosyncconf.atstart import still_kept
+    from hashell.stack.corosyncconf.atstart import find_pending_restart_keys
     from hashell.status.ring import services
 
     settings = _settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     check_files(session.tell, all_hosts(session.environ()), known)
     before = _read_loaded_config(session, settings)
-    answer(session, services.reload(settings))
+    query_membership(session, services.reload(settings))
     if _read_loaded_config(session, settings) != before:
         session.connection.count_change()
     session.note("corosync.conf was reloaded")
-    running = answer(session, services.read_map(settings, prefix="totem."))
+    running = query_membership(session, services.read_map(settings, prefix="totem."))
     with suppress(OSError):
         text = read_text(settings.corosync_conf)
-        if waiting := restart_for(still_kept(running, text)):
+        if waiting := restart_hint(find_pending_restart_keys(running, text)):
             session.tell(Warned(message=f"some settings are not in effect yet: {waiting}"))
     warn_of_unsafe_timing(session)

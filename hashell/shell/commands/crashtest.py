@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import last_line, own_cluster
+from hashell.client.hosts import last_line, read_local_conf
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -35,7 +35,7 @@ _CRASH = (
     "crash_test [-f] [-l] --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd|"
     "--split-brain|--fence-node NODE [NODE]"
 )
-_AGAIN_SECONDS = 20.0
+_KILL_LOOP_SECONDS = 20.0
 # crmsh's option is named after iptables, which is not used here.
 _SPLIT = "--split-brain"
 _SPLIT_SECONDS = 30
@@ -59,10 +59,10 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
         session.run(session.cluster().fence(names[0]))
         session.note(f"{names[0]} was fenced")
     elif options[0] == _SPLIT:
-        _split(session)
+        _isolate_host(session)
     else:
         _kill(session, options[0], names)
-        end = time.monotonic() + _AGAIN_SECONDS * words.has("--kill-loop")
+        end = time.monotonic() + _KILL_LOOP_SECONDS * words.has("--kill-loop")
         while time.monotonic() < end:
             time.sleep(1.0)
             with contextlib.suppress(HashellError):  # the daemon has not restarted yet
@@ -72,13 +72,13 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
     return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
 
 
-def _split(session: Session) -> None:
+def _isolate_host(session: Session) -> None:
     """Isolate this host from the other nodes for a while. The routes are restored even if this process exits."""
-    from hashell.client.hosts import this_machine
+    from hashell.client.hosts import local_hostname
 
-    text = own_cluster(NodeSettings())
+    text = read_local_conf(NodeSettings())
     links = text.links().values() if text is not None else []
-    others = [address for of_link in links for name, address in of_link.items() if name != this_machine()]
+    others = [address for of_link in links for name, address in of_link.items() if name != local_hostname()]
     if not others:
         raise failed("this host has no peer nodes", "cluster status", reason="not-in-cluster")
     ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]
@@ -117,18 +117,18 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
     marker = settings.ipc_prefix.removesuffix("-")
     everybody = marked_processes(marker) if settings.embedded else [int(p) for p in os.listdir("/proc") if p.isdigit()]
     wanted = tuple(name[:15] for name in _DAEMONS[option])
-    found = [pid for pid in everybody if _name(pid) in wanted]
+    found = [pid for pid in everybody if _process_name(pid) in wanted]
     if not found:
         raise failed(
             f"no process of {', '.join(_DAEMONS[option])} runs here", "cluster status", reason="cluster-not-running"
         )
-    killed = " ".join(f"{_name(pid) or option[7:]} ({pid})" for pid in found)
+    killed = " ".join(f"{_process_name(pid) or option[7:]} ({pid})" for pid in found)
     for pid in found:
         os.kill(pid, signal.SIGKILL)
     session.note(f"killed {killed} on {settings.name or 'this node'}")
 
 
-def _name(pid: int) -> str:
+def _process_name(pid: int) -> str:
     try:
         return Path(f"/proc/{pid}/comm").read_text().strip()
     except OSError:
@@ -141,7 +141,7 @@ def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -
     seen = ""
     calm = 0
     while time.monotonic() - began < _SECONDS:
-        state, well = _look(session, before)
+        state, well = _check_recovery(session, before)
         if state != seen:
             seen = state
             session.note(f"{time.monotonic() - began:5.1f} s  {state}")
@@ -154,7 +154,7 @@ def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -
     return ExitCode.ERROR
 
 
-def _look(session: Session, before: dict[str, tuple[str, ...]]) -> tuple[str, bool]:
+def _check_recovery(session: Session, before: dict[str, tuple[str, ...]]) -> tuple[str, bool]:
     look: Callable[[], Board] = lambda: session.board()  # noqa: E731
     try:
         board = look()

@@ -15,7 +15,7 @@ from hashell.shell.session import Session
 
 def graph(session: Session, words: list[str]) -> None:
     """Print or save the configuration graph: `graph [dot [FILE [FORMAT]]]`."""
-    from hashell.grammar.drawing import dot_of
+    from hashell.grammar.drawing import render_dot_graph
 
     if words and words[0] != "dot":
         raise HashellError(
@@ -25,14 +25,14 @@ def graph(session: Session, words: list[str]) -> None:
                 problem=f"unknown graph type '{words[0]}'",
             )
         )
-    text = dot_of(session.workspace.config)
+    text = render_dot_graph(session.workspace.config)
     if len(words) < 2:
         session.out(text.rstrip("\n"))
         return
-    draw(session, text, Path(words[1]), words[2] if len(words) > 2 else "")
+    write_graph(session, text, Path(words[1]), words[2] if len(words) > 2 else "")
 
 
-def draw(session: Session, text: str, path: Path, form: str = "") -> None:
+def write_graph(session: Session, text: str, path: Path, form: str = "") -> None:
     """Write dot source to a file, or render it as an image if `form` or the file's suffix names a format."""
     form = form or (path.suffix.lstrip(".") if path.suffix in (".png", ".svg", ".pdf") else "")
     if not form or form == "dot":

@@ -21,10 +21,10 @@ from hashell.grammar.selection import select
 from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
-from hashell.shell.commands.freeing import agree_to_commit
+from hashell.shell.commands.freeing import confirm_commit
 from hashell.shell.commands.loading import xml_statements
-from hashell.shell.consequences import disturbs
-from hashell.shell.interruption import refuse_interruption, refuse_nothing
+from hashell.shell.consequences import preview_if_disruptive
+from hashell.shell.interruption import refuse_deleting_running, refuse_empty_input
 from hashell.shell.session import Session
 
 Element = etree._Element
@@ -54,15 +54,15 @@ def edit(session: Session, words: list[str]) -> None:
     command = editor_command(session.preferences.get("core.editor"))
     current = text
     while True:
-        current = _edited(command, current, as_xml)
+        current = _edit_text(command, current, as_xml)
         if current == text:
             return
         before = session.workspace.config.root
         try:
             replace_selection(session, elements, current, as_xml)
             if not session.interactive:
-                disturbs(session)
-                agree_to_commit(session)
+                preview_if_disruptive(session)
+                confirm_commit(session)
                 session.workspace.commit()  # commit here, so that rejected text can be edited again
             return
         except HashellError as error:
@@ -118,7 +118,7 @@ def run_editor(command: list[str], path: str) -> None:
         raise failed(f"{command[0]} ended with status {status}; nothing was changed", reason="program-failed")
 
 
-def _edited(command: list[str], text: str, as_xml: bool) -> str:
+def _edit_text(command: list[str], text: str, as_xml: bool) -> str:
     modeline = "#vim:set syntax=pcmk\n" if Path(command[0]).name.startswith("vi") and not as_xml else ""
     handle, path = tempfile.mkstemp(prefix="hashell-", suffix=".xml" if as_xml else ".crm")
     try:
@@ -138,22 +138,22 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
         xml_statements(text, "the edited text") if as_xml else space.parser.parse_text(text, "(edited text)").check()
     )
     if elements and len(elements) == len(space.config.objects()):
-        refuse_nothing(statements)
+        refuse_empty_input(statements)
     known = [(e.tag == "node", object_id(e)) for e in elements]
     with space.change() as before:
-        _refuse_outsiders(session, known, statements)
+        _refuse_unselected_ids(session, known, statements)
         statements = convert_legacy(space.config, statements)
         apply_statements(space.config, statements, Mode.EDIT)
         kept = {(s.is_node, s.id or "fencing_topology") for s in statements}
         gone = [name for is_node, name in known if (is_node, name) not in kept]
         cib = Cib(space.config.root)
         objects.delete(cib, [name for name in gone if cib.find(name) is not None])
-        refuse_interruption(session, before)
+        refuse_deleting_running(session, before)
         if not as_xml:
             space.keep_order(before)
 
 
-def _refuse_outsiders(session: Session, known: list[tuple[bool, str]], statements: list[Statement]) -> None:
+def _refuse_unselected_ids(session: Session, known: list[tuple[bool, str]], statements: list[Statement]) -> None:
     config = session.workspace.config
     outside = [
         s.id

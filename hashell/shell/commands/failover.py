@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import failed
 from hashell.model.nodekinds import remote_nodes
-from hashell.shell.commands.history import names_of, period, records
+from hashell.shell.commands.history import describe_period, resolve_log_names, session_records
 from hashell.shell.session import Session
-from hashell.status.history.losses import Loss, losses
+from hashell.status.history.losses import Loss, find_losses
 from hashell.status.history.names import Names
 from hashell.status.history.records import Records, read_input
-from hashell.status.history.timeline import drawn
+from hashell.status.history.timeline import render_timeline
 
-_SHORTLY = 300.0  #: seconds
+_RELATED_LOSS_SECONDS = 300.0  #: seconds
 
 
 def failover(session: Session, words: list[str]) -> None:
     """Print the timeline of the latest node loss, optionally the latest that affected the named node or resource."""
     wanted, form = words, session.options.form
-    found = records(session)
+    found = session_records(session)
     inputs = found.inputs()
     last = read_input(inputs[-1].path) if inputs else None
-    names = names_of(session, found)
+    names = resolve_log_names(session, found)
     configuration = last.find("configuration") if last is not None else None
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
@@ -29,11 +29,11 @@ def failover(session: Session, words: list[str]) -> None:
             f"history node {name}",
             reason="wrong-node-type",
         )
-    loss, resources = _chosen(found, names, name)
+    loss, resources = _find_loss(found, names, name)
     if (as_it_was := _names_at(loss, found, names)) != names:
-        loss, resources = _chosen(found, as_it_was, name)
-    session.out(drawn(loss, form, resources))
-    if form == "text" and not loss.taken_over() and (moved := _moved_before(loss, found, names)):
+        loss, resources = _find_loss(found, as_it_was, name)
+    session.out(render_timeline(loss, form, resources))
+    if form == "text" and not loss.taken_over() and (moved := _find_earlier_failover(loss, found, names)):
         session.out(f"\n{moved} moved in an earlier failover shortly before: see `history failover {moved}`")
 
 
@@ -43,25 +43,25 @@ def _names_at(loss: Loss, found: Records, names: Names) -> Names:
     return names.beside(Names.of(read_input(then.path))) if then else names
 
 
-def _moved_before(loss: Loss, found: Records, names: Names) -> str:
+def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
     """Return a resource that failed over when the same node was lost shortly before, or "".
 
     A slow fence device can power off a node that has already rejoined. That is a second loss, but the outage belongs to
     the first.
     """
-    for other in losses(found.lines(), names):
-        if other.when < loss.when - _SHORTLY:
+    for other in find_losses(found.lines(), names):
+        if other.when < loss.when - _RELATED_LOSS_SECONDS:
             break
         if other.when < loss.when and set(other.nodes) & set(loss.nodes) and other.taken_over():
-            as_it_was = losses(found.lines(), _names_at(other, found, names))
+            as_it_was = find_losses(found.lines(), _names_at(other, found, names))
             if up := next((one.taken_over() for one in as_it_was if one.when == other.when), None):
                 return up[0].about
     return ""
 
 
-def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
+def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
     """Return the latest loss that concerns `name`, and the primitives that `name` stands for. Raises HashellError."""
-    known = losses(found.lines(), names)
+    known = find_losses(found.lines(), names)
     resources: frozenset[str] = frozenset()
     if not name:
         loss, missing = next(known, None), "no node was lost"
@@ -74,5 +74,5 @@ def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[st
     if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        raise failed(f"{missing}{known_of} {period(found)}", found.more(), reason="no-history")
+        raise failed(f"{missing}{known_of} {describe_period(found)}", found.more(), reason="no-history")
     return loss, resources

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.client.hosts import all_hosts
 from hashell.deploy import geo
-from hashell.deploy.plan import carry_out
+from hashell.deploy.plan import execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.running import SessionCluster
@@ -26,22 +26,26 @@ def _require(words: Arguments, usage: str, *needed: str) -> None:
 def geo_init(session: Session, words: Arguments) -> None:
     """Set up the first site of a geo cluster: the booth configuration, its key and its resources."""
     _require(words, _INIT, "--clusters")
-    running, hosts, clusters = SessionCluster(session), all_hosts(session.environ()), geo.sites(words.get("--clusters"))
+    running, hosts, clusters = (
+        SessionCluster(session),
+        all_hosts(session.environ()),
+        geo.parse_sites(words.get("--clusters")),
+    )
     address = geo.own_address(running, hosts, clusters)
     booth = geo.new_booth(clusters, words.get("--tickets").split(), words.get("--arbitrator"))
-    carry_out(geo.plan_site(running, hosts, booth, address), session.tell)
+    execute_plan(geo.plan_site(running, hosts, booth, address), session.tell)
 
 
 def geo_join(session: Session, words: Arguments) -> None:
     """Join a geo cluster: copy the booth configuration and key from another site, and create the local resources."""
     _require(words, _JOIN, "--cluster-node", "--clusters")
     running, hosts = SessionCluster(session), all_hosts(session.environ())
-    address = geo.own_address(running, hosts, geo.sites(words.get("--clusters")))
-    booth = geo.booth_of(words.get("--cluster-node"), address)
-    carry_out(geo.plan_site(running, hosts, booth, address), session.tell)
+    address = geo.own_address(running, hosts, geo.parse_sites(words.get("--clusters")))
+    booth = geo.fetch_booth(words.get("--cluster-node"), address)
+    execute_plan(geo.plan_site(running, hosts, booth, address), session.tell)
 
 
 def geo_init_arbitrator(session: Session, words: Arguments) -> None:
     """Set up this host as the booth arbitrator, with the configuration and key of a site."""
     _require(words, _ARBITRATOR, "--cluster-node")
-    carry_out(geo.plan_arbitrator(words.get("--cluster-node")), session.tell)
+    execute_plan(geo.plan_arbitrator(words.get("--cluster-node")), session.tell)

@@ -39,7 +39,7 @@ def health(session: Session, words: Arguments) -> ExitCode:
         raise failed(f"unknown health check '{words[0]}'", _HINT, reason="unexpected-argument")
     report = check_health(session.connection, Scope(not words.has("--local"), not words.has("--no-devices")))
     code = ExitCode.OK if report.state is State.OK else ExitCode.ERROR
-    lines = [*(session.directed(str(check)) for check in report.checks), report.summarize()]
+    lines = [*(session.adapt_hint(str(check)) for check in report.checks), report.summarize()]
     if session.options.form == "json":
         checks = [check.as_dict() for check in report.checks]
         document = {"command": _COMMAND, "code": int(code), "lines": lines, "state": report.state, "checks": checks}

@@ -15,16 +15,16 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.source import Source, find_source
 from hashell.lightclass import replace
 from hashell.model import patterns
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event, EventId
 from hashell.model.excerpts import find_further_lines
-from hashell.model.secrets import without_secrets
+from hashell.model.secrets import redact_configuration
 from hashell.ra.redaction import redact_assignments
 from hashell.shell.session import Session
 from hashell.shell.voters import servers_by_id, voters_by_id
 from hashell.status.history import legacy
-from hashell.status.history.gathering import Answer, Progress
+from hashell.status.history.gathering import FetchResult, Progress
 from hashell.status.history.liverecords import LiveRecords, live_records
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
@@ -35,22 +35,22 @@ _REMEDY = "run it as root (sudo; the other nodes: report -u root), or join the g
 _LAST = 10  # number of events shown by default
 
 
-def records(session: Session) -> Records:
+def session_records(session: Session) -> Records:
     """Return the session's history records, by default the live cluster's, refreshed if they are stale."""
     found = session.history
     if isinstance(found, LiveRecords):
-        renew(session, found)
+        refresh_records(session, found)
     if found is None:
         given = session.options.history
-        found = stored_records(Path(given).expanduser()) if given and given != "live" else of_cluster(session)
+        found = stored_records(Path(given).expanduser()) if given and given != "live" else fetch_live_records(session)
         session.history = found
     return found
 
 
-def of_cluster(session: Session, nodes: Sequence[str] = ()) -> LiveRecords:
+def fetch_live_records(session: Session, nodes: Sequence[str] = ()) -> LiveRecords:
     """Fetch the last twelve hours of history from the named nodes, by default from all."""
     found = live_records(cluster_source(session), session.environ(), nodes)
-    renew(session, found)
+    refresh_records(session, found)
     return found
 
 
@@ -59,8 +59,8 @@ def cluster_source(session: Session) -> Source:
     return find_source(session.base_environ())
 
 
-def renew(session: Session, found: LiveRecords, *, force: bool = False) -> None:
-    tell_gaps(session, found.renew(lambda nodes: progress(session, "fetching history from", nodes), force=force))
+def refresh_records(session: Session, found: LiveRecords, *, force: bool = False) -> None:
+    warn_of_gaps(session, found.renew(lambda nodes: progress(session, "fetching history from", nodes), force=force))
 
 
 @contextmanager
@@ -80,7 +80,7 @@ def progress(session: Session, title: str, nodes: list[str]) -> Iterator[Progres
         yield lambda node, count, whole: bars.update(tasks[node], completed=count, total=count if whole else None)
 
 
-def tell_gaps(session: Session, answers: list[Answer]) -> None:
+def warn_of_gaps(session: Session, answers: list[FetchResult]) -> None:
     """Warn about nodes that did not respond, and about unreadable or truncated files."""
     for answer in answers:
         if answer.problem:
@@ -94,7 +94,7 @@ def tell_gaps(session: Session, answers: list[Answer]) -> None:
             session.tell(Warned(message=f"{answer.node}: read only the last 64 MiB of {path}"))
 
 
-def tell_forgotten(session: Session) -> None:
+def note_session_only(session: Session) -> None:
     """Note, after a single command, that history settings last only as long as the shell session."""
     if session.one_line:
         session.note("this setting is discarded when the command ends; to keep it, work at the prompt: hashell history")
@@ -103,11 +103,11 @@ def tell_forgotten(session: Session) -> None:
 def source(session: Session, words: list[str]) -> None:
     if words:
         live = words[0] == "live"
-        session.history = of_cluster(session) if live else stored_records(Path(words[0]).expanduser())
-    found = records(session)
+        session.history = fetch_live_records(session) if live else stored_records(Path(words[0]).expanduser())
+    found = session_records(session)
     session.out(f"{found.source}: {len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
     if words:
-        tell_forgotten(session)
+        note_session_only(session)
 
 
 def limit(session: Session, words: list[str]) -> None:
@@ -117,39 +117,39 @@ def limit(session: Session, words: list[str]) -> None:
     end = parse_time(words[1], now) if len(words) > 1 else float("inf")
     if start >= end:
         raise failed(
-            f"the period {period_between(start, end)} is empty",
+            f"the period {format_period(start, end)} is empty",
             "the earlier time comes first: limit FROM TO",
             reason="invalid-period",
         )
     if start > now:
         session.tell(Warned(message=f"{words[0]} is in the future", hint='name the day too: "2026-01-31 14:30"'))
-    found = records(session)
+    found = session_records(session)
     found.start, found.end = start, end
-    session.note(period(found))
+    session.note(describe_period(found))
     if words:
-        tell_forgotten(session)
+        note_session_only(session)
 
 
-def period(found: Records) -> str:
-    return period_between(found.start, found.end)
+def describe_period(found: Records) -> str:
+    return format_period(found.start, found.end)
 
 
-def period_between(start: float, end: float) -> str:
-    return f"from {stamp(start) if start else 'the beginning'} to {stamp(end) if end != float('inf') else 'now'}"
+def format_period(start: float, end: float) -> str:
+    return f"from {format_local_time(start) if start else 'the beginning'} to {format_local_time(end) if end != float('inf') else 'now'}"
 
 
 def refresh(session: Session, words: list[str]) -> None:
     """Fetch the history again from every node, including those that did not respond before."""
-    found = records(session)
+    found = session_records(session)
     if isinstance(found, LiveRecords):
-        renew(session, found, force=True)
+        refresh_records(session, found, force=True)
     session.note(f"{len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
 
 
 def info(session: Session, words: list[str]) -> None:
-    found = records(session)
+    found = session_records(session)
     inputs = found.inputs()
-    session.out(f"Source: {found.source}\nPeriod: {period(found)}\nNodes: {' '.join(found.nodes())}")
+    session.out(f"Source: {found.source}\nPeriod: {describe_period(found)}\nNodes: {' '.join(found.nodes())}")
     if isinstance(found, LiveRecords) and found.silent:
         session.out(f"Unreachable: {' '.join(sorted(found.silent))}")
     if inputs:
@@ -164,19 +164,19 @@ def info(session: Session, words: list[str]) -> None:
 
 
 def exclude(session: Session, words: list[str]) -> None:
-    found = records(session)
+    found = session_records(session)
     if words[:1] == ["clear"]:
         found.exclude.clear()
     elif words:
         _pattern(words[0])
         found.exclude.append(words[0])
-        tell_forgotten(session)
+        note_session_only(session)
     session.out("\n".join(found.exclude) or "nothing is excluded")
 
 
 def _pattern(text: str) -> patterns.Pattern:
     try:
-        return patterns.general(text)
+        return patterns.compile_re2(text)
     except patterns.PatternError as error:
         raise failed(f"'{text}' is not a regular expression: {error}", reason="invalid-pattern") from None
 
@@ -186,10 +186,10 @@ def _pattern(text: str) -> patterns.Pattern:
 
 def _print(session: Session, lines: list[LogLine]) -> None:
     if lines:
-        session.page(without_secrets("\n".join(map(str, lines))))
+        session.page(redact_configuration("\n".join(map(str, lines))))
 
 
-def _nodes(found: Records, words: list[str]) -> list[str]:
+def _check_nodes(found: Records, words: list[str]) -> list[str]:
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
             raise failed(f"{word} did not respond", "history refresh tries again", reason="host-unreachable")
@@ -201,8 +201,8 @@ def _nodes(found: Records, words: list[str]) -> list[str]:
 
 
 def log(session: Session, words: list[str]) -> None:
-    found = records(session)
-    _print(session, found.shown(found.lines(_nodes(found, words), agents=True)))
+    found = session_records(session)
+    _print(session, found.shown(found.lines(_check_nodes(found, words), agents=True)))
 
 
 def events(session: Session, words: list[str]) -> None:
@@ -210,7 +210,7 @@ def events(session: Session, words: list[str]) -> None:
     if session.output.form == "text":
         _print_events(session, words)
         return
-    shown, lines = session.output.collected(lambda: _print_events(session, words))
+    shown, lines = session.output.capture(lambda: _print_events(session, words))
     if session.output.form == "json":
         document = {"command": "history events", "code": 0, "lines": lines, "events": [e.as_json() for e in shown]}
         session.out(json.dumps(document, indent=2))
@@ -220,22 +220,23 @@ def events(session: Session, words: list[str]) -> None:
 
 def _print_events(session: Session, words: list[str]) -> list[Event]:
     """Print the events that `words` select, and return them."""
-    from hashell.status.history.happened import happenings
+    from hashell.status.history.happened import merge_cluster_events
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
-    found = records(session)
-    nodes = _nodes(found, words[bool(how) :])
+    found = session_records(session)
+    nodes = _check_nodes(found, words[bool(how) :])
     if how == "log":
         lines = found.events(nodes)
         _print(session, lines)
         return [_redact(replace(line.event, when=line.when, text=line.text)) for line in lines if line.event]
     if not (lines := found.lines(nodes)):
-        session.page(f"no log lines {period(found)}: {found.more()}")
+        session.page(f"no log lines {describe_period(found)}: {found.more()}")
         return []
-    happened = happenings(lines, names_of(session, found))
+    happened = merge_cluster_events(lines, resolve_log_names(session, found))
     shown = [_redact(event) for event in (happened if how else happened[-_LAST:])]
     session.page(
-        "\n".join(f"{stamp(event.when)} {event.text}" for event in shown) or f"nothing happened {period(found)}"
+        "\n".join(f"{format_local_time(event.when)} {event.text}" for event in shown)
+        or f"nothing happened {describe_period(found)}"
     )
     if not how and len(happened) > _LAST:
         session.note(f"{len(happened) - _LAST} more before that: `history events all`; the logs: `history events log`")
@@ -248,7 +249,7 @@ def _redact(event: Event) -> Event:
     return replace(event, text=redact_assignments(event.text), fields=fields)
 
 
-def names_of(session: Session, found: Records) -> Names:
+def resolve_log_names(session: Session, found: Records) -> Names:
     """Return the node and resource names needed to interpret the logs, from the latest scheduler input.
 
     Only the DC saves inputs, and it may be the lost node. The names then come from the live CIB or, on a voter or a
@@ -266,7 +267,7 @@ def names_of(session: Session, found: Records) -> Names:
 
 def node(session: Session, words: list[str]) -> None:
     """Print the events of the nodes that match names or regular expressions."""
-    found = records(session)
+    found = session_records(session)
     wanted = [_pattern(rf"\b(?:{word})\b") for word in words]
     _print(session, [e for e in found.events() if _is_about_nodes(e) and any(p.search(e.text) for p in wanted)])
 
@@ -277,10 +278,10 @@ def _is_about_nodes(line: LogLine) -> bool:
 
 def resource(session: Session, words: list[str]) -> None:
     """Print the operations of resources that match names or regular expressions, including group and clone members."""
-    found = records(session)
+    found = session_records(session)
     inputs = found.inputs()
     cib = read_input(inputs[-1].path) if inputs else None
-    names = {name for word in words for name in _members(cib, word)}
+    names = {name for word in words for name in _member_patterns(cib, word)}
     wanted = [_pattern(rf"(?:^|[^\w.-])(?:{name})(?:[_:\s]|$)") for name in sorted(names)]
     lines = [line for line in found.events(agents=True) if any(p.search(line.text) for p in wanted)]
     _print(session, list(_expand_failures(lines)))
@@ -297,7 +298,7 @@ def _expand_failures(lines: list[LogLine]) -> Iterator[LogLine]:
             yield replace(line, text="\n    | ".join([line.text, *find_further_lines(line.text, failure["output"])]))
 
 
-def _members(cib: etree._Element | None, word: str) -> list[str]:
+def _member_patterns(cib: etree._Element | None, word: str) -> list[str]:
     """Return patterns for the primitives inside the resources that match `word`, or `[word]` if none matches."""
     whole = _pattern(rf"^(?:{word})$")
     out = []

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, chosen_hosts, own_of
+from hashell.client.hosts import Host, chosen_hosts, local_or_first
 from hashell.deploy.ring.conffile import check_current
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
@@ -39,7 +39,7 @@ def run(session: Session, words: list[str]) -> ExitCode:
     return ExitCode.ERROR if bad else ExitCode.OK
 
 
-def _others(session: Session, names: list[str], what: str) -> list[Host]:
+def _other_hosts(session: Session, names: list[str], what: str) -> list[Host]:
     hosts = [h for h in chosen_hosts(session.environ(), names) if not h.local]
     if not hosts:
         raise failed(
@@ -55,10 +55,10 @@ def copy(session: Session, words: list[str]) -> None:
         data, mode = path.read_bytes(), path.stat().st_mode & 0o777
     except OSError as error:
         raise failed(f"{path}: {error.strerror}", reason="cannot-read") from None
-    others = _others(session, words[1:], "copy to")
+    others = _other_hosts(session, words[1:], "copy to")
     ring = others[0].settings
     if path.resolve() in (ring.corosync_conf.resolve(), ring.authkey.resolve()) and not session.options.force:
-        own = own_of(chosen_hosts(session.environ(), []))
+        own = local_or_first(chosen_hosts(session.environ(), []))
         check_current(own.conf(), own.name, others)
     for host in others:
         if host.update(path, data, mode):
@@ -74,10 +74,10 @@ def diff(session: Session, words: Arguments) -> None:
     if names and not words.has("--checksum") and not any(h.local for h in hosts):
         hosts = [*(h for h in chosen_hosts(session.environ(), []) if h.local), *hosts]
     texts = {h.name: h.read(path) for h in hosts}
-    compare(session, str(path), texts, next(iter(texts.items())), checksum=words.has("--checksum"))
+    print_differences(session, str(path), texts, next(iter(texts.items())), checksum=words.has("--checksum"))
 
 
-def compare(
+def print_differences(
     session: Session, what: str, texts: Mapping[str, bytes], base: tuple[str, bytes], *, checksum: bool
 ) -> None:
     """Print a diff of each node's text against `base`, or the checksum of each."""

@@ -16,41 +16,41 @@ from hashell.client.voter import nodes_to_ask
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.consequences import tell_doubled
+from hashell.shell.consequences import warn_of_duplicate_starts
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
     from hashell.status.ring.services import Quorum
-    from hashell.status.simulation.leaving import Leaving
+    from hashell.status.simulation.leaving import PredictedOutage
 
 
-def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
+def confirm_stop(session: Session, names: Sequence[str]) -> bool:
     """Ask before stopping nodes whose resources cannot run elsewhere. Raises HashellError unless the user confirms.
 
     Return False if the effect cannot be predicted because no cluster is running here.
     """
-    from hashell.status.simulation.leaving import bared_by_stop, left_by_stop
+    from hashell.status.simulation.leaving import describe_stop_risk, fencing_warnings_for_stop
 
     if session.has_agreed:
         return True
     try:
-        cib = _known_cib(session)
-        found = _lost_without(session, cib, names)
-        harm = left_by_stop(cib.root, names) if found is not None else ""
-        bare = bared_by_stop(cib.root, names) if found is not None else []
+        cib = _fetch_cib(session)
+        found = _predict_outage(session, cib, names)
+        harm = describe_stop_risk(cib.root, names) if found is not None else ""
+        bare = fencing_warnings_for_stop(cib.root, names) if found is not None else []
     except HashellError:
-        return _agree_by_votes(session, names)
+        return _confirm_quorum_loss(session, names)
     session.tell(*bare)
     if harm:
         session.confirm(f"{harm}. Continue anyway")
-    _agree(session, found)
+    _confirm_or_warn(session, found)
     return True
 
 
-def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:
+def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
     """On a voter without access to a CIB, ask if stopping the nodes would lose quorum. Return whether it would."""
     try:
-        lost = bool(_servers(session)) and _takes_quorum(session, names)
+        lost = bool(_servers(session)) and _would_lose_quorum(session, names)
     except HashellError:
         return False
     if lost:
@@ -66,35 +66,35 @@ def _servers(session: Session) -> tuple[str, ...]:
     return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
 
 
-def _known_cib(session: Session) -> Cib:
+def _fetch_cib(session: Session) -> Cib:
     """Return the CIB, which a voter fetches from another member. Raises HashellError."""
-    from hashell.deploy.witness import witness_among
+    from hashell.deploy.witness import fetch_peer_cib
 
     if servers := _servers(session):
-        members = [node.name for node in _ring(session).nodes if node.state == "member" and node.name in servers]
-        if (witness := witness_among(Host(name, NodeSettings()) for name in members)) is not None:
+        members = [node.name for node in _read_quorum(session).nodes if node.state == "member" and node.name in servers]
+        if (witness := fetch_peer_cib(Host(name, NodeSettings()) for name in members)) is not None:
             return Cib(witness.cib)
     return session.cib()
 
 
-def agree_to_standby(session: Session, names: Sequence[str]) -> None:
+def confirm_standby(session: Session, names: Sequence[str]) -> None:
     """Ask before putting nodes in standby whose resources cannot run elsewhere. Raises HashellError if declined."""
-    from hashell.status.simulation.leaving import in_standby
+    from hashell.status.simulation.leaving import predict_standby_outage
 
     if not session.has_agreed and not session.is_file:
         cib = session.cib()
-        _agree(session, None if _is_all(cib, names) else in_standby(cib.root, names))
+        _confirm_or_warn(session, None if _is_all(cib, names) else predict_standby_outage(cib.root, names))
 
 
-def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: bool = False) -> None:
+def confirm_outage(session: Session, edit: Callable[[Cib], object], *, agreed: bool = False) -> None:
     """Ask before a change that leaves running resources without a node. Raises HashellError if declined."""
-    from hashell.status.simulation.leaving import changed
+    from hashell.status.simulation.leaving import predict_edit_outage
 
     if not agreed and not session.has_agreed and not session.is_file:
-        _agree(session, changed(session.cib().root, edit))
+        _confirm_or_warn(session, predict_edit_outage(session.cib().root, edit))
 
 
-def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
+def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
     """Ask before starting voters whose votes would let this partition fence absent nodes.
 
     Raises HashellError unless the user confirms.
@@ -106,7 +106,7 @@ def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
     try:
         if session.is_file:
             return
-        ring = _ring(session)
+        ring = _read_quorum(session)
         unclean = [] if ring.quorate else [node.name for node in session.board().nodes if node.state == "UNCLEAN"]
     except HashellError:
         return
@@ -118,7 +118,7 @@ def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
         )
 
 
-def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
+def confirm_remote_address_change(session: Session, edit: Callable[[Cib], object]) -> None:
     """Ask before pointing a remote node at another host, if its resources would then run twice.
 
     Raises HashellError unless the user confirms.
@@ -128,20 +128,20 @@ def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
     before = session.cib()
     after = Cib(deepcopy(before.root))
     edit(after)
-    if tell_doubled(session, before.root, after.root):
+    if warn_of_duplicate_starts(session, before.root, after.root):
         session.confirm("Change it anyway")
 
 
-def also_lost(session: Session, names: Sequence[str]) -> str:
+def describe_outage(session: Session, names: Sequence[str]) -> str:
     """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
     if session.has_agreed:
         return ""
-    from hashell.status.simulation.leaving import unseen
+    from hashell.status.simulation.leaving import describe_partition_risk
 
     try:
-        cib = _known_cib(session)
-        words = "no node is left for any service" if _is_all(cib, names) else unseen(cib.root, names)
-        found = None if words else _lost_without(session, cib, names)
+        cib = _fetch_cib(session)
+        words = "no node is left for any service" if _is_all(cib, names) else describe_partition_risk(cib.root, names)
+        found = None if words else _predict_outage(session, cib, names)
     except HashellError:
         return ", and this host cannot determine which resources would stop"
     words = words or (found.words() if found is not None else "")
@@ -152,33 +152,33 @@ def _is_all(cib: Cib, names: Sequence[str]) -> bool:
     return set(cib.member_names()) <= set(names)
 
 
-def _lost_without(session: Session, cib: Cib, names: Sequence[str]) -> Leaving | None:
+def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> PredictedOutage | None:
     """Predict the effect of stopping nodes. Return None for all nodes or for a CIB file. Raises HashellError."""
-    from hashell.status.simulation.leaving import stopping
+    from hashell.status.simulation.leaving import predict_stop_outage
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):
         return None
-    return stopping(cib.root, names, quorum_lost=_takes_quorum(session, names))
+    return predict_stop_outage(cib.root, names, quorum_lost=_would_lose_quorum(session, names))
 
 
-def _ring(session: Session) -> Quorum:
+def _read_quorum(session: Session) -> Quorum:
     """Return the local membership daemon's vote count. Raises HashellError."""
-    from hashell.shell.commands.corosync import answer
+    from hashell.shell.commands.corosync import query_membership
     from hashell.status.ring.services import quorum
 
     source = find_source(session.base_environ(), session.options.node)
     assert isinstance(source, LiveSource)
-    return answer(session, quorum(source.settings))
+    return query_membership(session, quorum(source.settings))
 
 
-def _takes_quorum(session: Session, names: Sequence[str]) -> bool:
+def _would_lose_quorum(session: Session, names: Sequence[str]) -> bool:
     """Return whether stopping the nodes would make a quorate partition lose quorum."""
-    found = _ring(session)
+    found = _read_quorum(session)
     going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
     return found.quorate and found.total - going < found.needed
 
 
-def _agree(session: Session, found: Leaving | None) -> None:
+def _confirm_or_warn(session: Session, found: PredictedOutage | None) -> None:
     words = found.words() if found is not None else ""
     if found is not None and found.services:
         session.confirm(f"{words[:1].upper()}{words[1:]}. Continue anyway")

@@ -21,7 +21,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.inputlimits import MAX_XML_BYTES
 from hashell.model.xmltext import parse
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.interruption import WouldInterrupt, refuse_interruption, refuse_nothing
+from hashell.shell.interruption import WouldInterrupt, refuse_deleting_running, refuse_empty_input
 from hashell.shell.session import Session
 
 METHODS = ("update", "replace", "push")
@@ -41,22 +41,22 @@ def load(session: Session, words: list[str]) -> None:
         raise HashellError(WrongArguments(command="configure.load", usage=usage, problem=f"unknown method {method}"))
     file = "stdin" if path == "-" else path
     if as_xml:
-        _take(session, xml_statements(read_source_bytes(path, MAX_XML_BYTES), path), method, in_order=True)
+        _confirm_and_apply(session, xml_statements(read_source_bytes(path, MAX_XML_BYTES), path), method, in_order=True)
         return
     text = read_source(path)
     outcome = session.workspace.parser.parse_text(text, file)
     try:
         statements = outcome.check()
         session.tell(*outcome.diagnostics)
-        _take(session, statements, method)
-        _tell_changed(session, "standard input" if path == "-" else path)
+        _confirm_and_apply(session, statements, method)
+        _report_loaded(session, "standard input" if path == "-" else path)
     except HashellError as error:
         if error.diagnostics[0].place is None:  # the error is not in the loaded text
             raise
-        raise _with_all_faults(session, error, text, file, method) from None
+        raise _add_remaining_errors(session, error, text, file, method) from None
 
 
-def _tell_changed(session: Session, file: str) -> None:
+def _report_loaded(session: Session, file: str) -> None:
     """Print how many objects are new or changed, so that a user at a terminal sees the effect of loading a file."""
     from hashell.grammar.selection import changed_statements
 
@@ -70,7 +70,7 @@ def _tell_changed(session: Session, file: str) -> None:
         )
 
 
-def _with_all_faults(session: Session, error: HashellError, text: str, file: str, method: str) -> HashellError:
+def _add_remaining_errors(session: Session, error: HashellError, text: str, file: str, method: str) -> HashellError:
     """Return `error` extended with all other problems in the loaded text."""
     from hashell.grammar.filecheck import check_text
 
@@ -82,16 +82,18 @@ def _with_all_faults(session: Session, error: HashellError, text: str, file: str
     found = [one for one in found if one.severity is not Severity.NOTE]
     lines = [one.place.line for one in found if one.place is not None]
     found = [one for one in error.diagnostics if one.place is None or one.place.line not in lines] + found
-    return HashellError(*found, Note(message=f"{tally(found)}; nothing was changed"), exit_code=error.exit_code)
+    return HashellError(
+        *found, Note(message=f"{summarize_counts(found)}; nothing was changed"), exit_code=error.exit_code
+    )
 
 
-def tally(found: Collection[Diagnostic]) -> str:
+def summarize_counts(found: Collection[Diagnostic]) -> str:
     """Return a count of diagnostics by severity, such as `2 errors, 1 warning`."""
     numbers = ((sum(one.severity is kind for one in found), kind) for kind in (Severity.ERROR, Severity.WARNING))
     return ", ".join(f"{number} {kind}{'s' * (number != 1)}" for number, kind in numbers)
 
 
-def _take(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
+def _confirm_and_apply(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
     """Apply loaded statements, asking first if `replace` would discard pending changes."""
     if (
         method == "replace"
@@ -111,7 +113,7 @@ def apply_loaded(session: Session, statements: list[Statement], method: str, *, 
     in_order: the statements are in CIB order, not sorted for display.
     """
     if method != "update":
-        refuse_nothing(statements)
+        refuse_empty_input(statements)
     try:
         _apply(session, statements, method, in_order=in_order)
     except WouldInterrupt as refusal:
@@ -132,7 +134,7 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
         if method == "push":
             _delete_unnamed(Cib(space.config.root), statements, space.present())
         if method != "update":
-            refuse_interruption(session, before, fencing=False)
+            refuse_deleting_running(session, before, fencing=False)
             if not in_order:
                 space.keep_order(before)
     space.loaded.update(statement.id for statement in statements)

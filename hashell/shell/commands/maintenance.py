@@ -11,27 +11,27 @@ from hashell.client.hosts import all_hosts
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
 from hashell.model.commandcodes import ExitCode
-from hashell.shell.commands.resource import change, set_meta
+from hashell.shell.commands.resource import apply_edit, set_meta
 from hashell.shell.session import Session
 from hashell.stack.interpreter import python_command
 
 
-def _switch(session: Session, words: list[str], value: str) -> None:
+def _set_maintenance(session: Session, words: list[str], value: str) -> None:
     if words:
         set_meta(session, words[0], {"maintenance": value})
     else:
-        change(session, lambda cib: set_option(cib, "maintenance-mode", value))
+        apply_edit(session, lambda cib: set_option(cib, "maintenance-mode", value))
 
 
 def on(session: Session, words: list[str]) -> None:
-    _switch(session, words, "true")
+    _set_maintenance(session, words, "true")
     session.note(
         f"{''.join(words) or 'the cluster'} is in maintenance; `{' '.join(['maintenance off', *words])}` ends it"
     )
 
 
 def off(session: Session, words: list[str]) -> None:
-    _switch(session, words, "false")
+    _set_maintenance(session, words, "false")
     session.note(f"{''.join(words) or 'the cluster'} is no longer in maintenance")
 
 
@@ -47,7 +47,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:
-        return _everywhere(session, name, what)
+        return _run_on_active_nodes(session, name, what)
     element = session.workspace.config.get(name)
     if element.tag != "primitive":
         raise failed(f"{name} is not a primitive", "actions are run for primitives", reason="not-a-primitive")
@@ -65,12 +65,12 @@ def action(session: Session, words: list[str]) -> ExitCode:
     return ExitCode.OK if int(result.rc) == 0 else ExitCode(int(result.rc)) if int(result.rc) < 10 else ExitCode.ERROR
 
 
-def _everywhere(session: Session, name: str, what: str) -> ExitCode:
+def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
     from hashell.shell.commands.hostfiles import run
-    from hashell.shell.commands.resource import where
+    from hashell.shell.commands.resource import active_nodes
 
-    nodes = where(session, name)
+    nodes = active_nodes(session, name)
     if not nodes:
         raise failed(
             f"{name} is not running",

@@ -7,16 +7,16 @@ from collections.abc import Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy.migration import order, survey
-from hashell.deploy.migration.exchange import Exchange
-from hashell.deploy.migration.order import Order
+from hashell.deploy.migration.exchange import SwitchStack
+from hashell.deploy.migration.order import RollingJob
 from hashell.deploy.migration.stacks import STACKS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.featureset import held_feature_set
+from hashell.model.featureset import pinned_feature_set
 from hashell.settings import NodeSettings
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.nodebynode import Job, check_names, go, look, members
+from hashell.shell.commands.nodebynode import Job, check_job, check_names, member_hosts, run_job
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -25,7 +25,7 @@ _CHECK, _MAINTENANCE, _FINISH = "--check", "--maintenance", "--finish"
 
 
 @dataclass
-class _Words:
+class _MigrateArguments:
     """The parsed arguments of `cluster migrate`."""
 
     to: str = ""
@@ -34,28 +34,28 @@ class _Words:
 
 
 def migrate(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), order.read(NodeSettings()), members(session)
+    typed, begun, hosts = _parse(words), order.read(NodeSettings()), member_hosts(session)
     if _FINISH in typed.flags:
         return _finish(session, begun)
     check_names(typed.names, hosts)
-    ordered = _ordered(typed, begun, hosts)
+    ordered = _build_request(typed, begun, hosts)
     after = STACKS[ordered.work]
     job = Job(
         ordered,
-        Exchange(after),
-        lambda cib, conf, machines: survey.of_exchange(cib, conf, machines, after),
+        SwitchStack(after),
+        lambda cib, conf, machines: survey.check_stack_switch(cib, conf, machines, after),
         lambda cib: survey.required_files(cib, after),
     )
     if _CHECK in typed.flags:
-        return look(session, hosts, job, session.options.form)
-    return go(session, hosts, job, begun=begun is not None)
+        return check_job(session, hosts, job, session.options.form)
+    return run_job(session, hosts, job, begun=begun is not None)
 
 
-def _finish(session: Session, begun: Order | None) -> ExitCode:
+def _finish(session: Session, begun: RollingJob | None) -> ExitCode:
     """Release the feature set, which was held back so that nodes could return to an older Pacemaker."""
     if begun is not None:
         raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
-    held = held_feature_set(session.cib().root)
+    held = pinned_feature_set(session.cib().root)
     if not held:
         session.note("the cluster already uses the newest feature set that its nodes support")
         return ExitCode.OK
@@ -65,30 +65,30 @@ def _finish(session: Session, begun: Order | None) -> ExitCode:
     return ExitCode.OK
 
 
-def _parse(words: Arguments) -> _Words:
+def _parse(words: Arguments) -> _MigrateArguments:
     """Parse the arguments of `cluster migrate`. Raises HashellError."""
-    found = _Words(words.get("--to"), list(words), set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH))))
+    found = _MigrateArguments(words.get("--to"), list(words), set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH))))
     if words.has("--to") and found.to not in STACKS:
-        raise _wrong(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
+        raise _usage_error(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
     if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
-        raise _wrong(f"positional arguments are node names; use --to {stack}")
+        raise _usage_error(f"positional arguments are node names; use --to {stack}")
     return found
 
 
-def _wrong(problem: str) -> HashellError:
+def _usage_error(problem: str) -> HashellError:
     return HashellError(WrongArguments(command="cluster.migrate", usage=_USAGE, problem=problem))
 
 
-def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
+def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
     """Return the migration to run: a new one, or the interrupted one, possibly reversed. Raises HashellError."""
     if begun is not None and begun.work not in STACKS:
         raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
     known = [host.name for host in hosts]
     to = typed.to or (begun.work if begun is not None else "")
     if not to:
-        raise _wrong("missing target stack: use --to hashell or --to pacemaker")
+        raise _usage_error("missing target stack: use --to hashell or --to pacemaker")
     if begun is None:
-        return Order(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
+        return RollingJob(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
     names = typed.names or (list(begun.nodes) if to == begun.work else known)
     if begun.turn in known and begun.turn not in names:
         raise failed(

@@ -11,22 +11,22 @@ from collections.abc import Callable
 
 from hashell.client.diagnostics import failed
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
-from hashell.grammar.cib import Cib, no_node
+from hashell.grammar.cib import Cib, unknown_node_error
 from hashell.grammar.edit import placement, roles, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.nodenames import hint
+from hashell.model.nodenames import unknown_node_hint
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.leaving import agree_to_change
-from hashell.shell.commands.resource import change, untagged, where
+from hashell.shell.commands.leaving import confirm_outage
+from hashell.shell.commands.resource import active_nodes, apply_edit, expand_tags
 from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 from hashell.shell.waiting import take_baseline, wait_for_transition
 from hashell.status.moving import SECONDS, Move
 
 
-class Target:
+class MoveArguments:
     """The optional arguments of `move` and `ban`: NODE, LIFETIME, force and --keep."""
 
     def __init__(self, words: Arguments, nodes: list[str]) -> None:
@@ -42,7 +42,7 @@ class Target:
             elif word[:1] in "Pp" and any(c.isdigit() for c in word):
                 self.lifetime = word
             else:
-                raise no_node(word, f"a lifetime looks like PT10M; {hint(word, nodes)}")
+                raise unknown_node_error(word, f"a lifetime looks like PT10M; {unknown_node_hint(word, nodes)}")
 
     @property
     def stays(self) -> bool:
@@ -52,7 +52,7 @@ class Target:
 def move(session: Session, words: Arguments) -> None:
     cib = session.cib()
     cib.resource(words[0])
-    target = Target(words, cib.node_names())
+    target = MoveArguments(words, cib.node_names())
     current, is_led = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else ([], False)
     if not target.node and not current:
         raise failed(
@@ -67,7 +67,7 @@ def move(session: Session, words: Arguments) -> None:
                 f"to keep it there: move {words[0]} {target.node} --keep",
                 reason="resource-already-there",
             )
-        change(session, lambda cib: placement.prefer(cib, words[0], target.node, target.lifetime))
+        apply_edit(session, lambda cib: placement.prefer(cib, words[0], target.node, target.lifetime))
         return
     if is_led and len(current) > 1 and (target.force or not target.node):
         raise failed(
@@ -84,18 +84,18 @@ def move(session: Session, words: Arguments) -> None:
                 if name != target.node:
                     placement.ban(cib, words[0], name, target.lifetime, as_primary=is_led)
 
-    agree_to_change(session, work, agreed=target.force)
+    confirm_outage(session, work, agreed=target.force)
     if current and target.node:
         session.goals.append(Goal(words[0], State.ON_NODE, target.node))
     elif len(current) == 1 and not is_led:
         session.goals.append(Goal(words[0], State.OFF_NODE, current[0]))
     if session.is_file or target.stays or not current:
-        change(session, work)
+        apply_edit(session, work)
         if not session.is_file and not target.stays:
             session.note(f"there is nothing to wait for, so the constraint stays until `resource clear {words[0]}`")
         return
     session.connection.approve_change()
-    _carry_out(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
+    _move_and_wait(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
 
 
 def _origins(session: Session, name: str) -> tuple[list[str], bool]:
@@ -105,7 +105,7 @@ def _origins(session: Session, name: str) -> tuple[list[str], bool]:
     return primaries or list(board.places(name)), bool(primaries)
 
 
-def _carry_out(session: Session, name: str, move: Move) -> None:
+def _move_and_wait(session: Session, name: str, move: Move) -> None:
     """Move a running resource and wait for it. An error reverts the constraint; an interrupt only ends the wait."""
     baseline = take_baseline(session)
     try:
@@ -127,8 +127,8 @@ def ban(session: Session, words: Arguments) -> None:
     """Keep a resource off a node. The constraint stays, or the resource might go back."""
     cib = session.cib()
     cib.resource(words[0])
-    target = Target(words, cib.node_names())
-    current = where(session, words[0]) if cib.root.find("status/node_state") is not None else []
+    target = MoveArguments(words, cib.node_names())
+    current = active_nodes(session, words[0]) if cib.root.find("status/node_state") is not None else []
     if not target.node:
         if len(current) != 1:
             raise failed(
@@ -141,14 +141,14 @@ def ban(session: Session, words: Arguments) -> None:
     def work(cib: Cib) -> None:
         placement.ban(cib, words[0], target.node, target.lifetime)
 
-    agree_to_change(session, work, agreed=target.force)
-    change(session, work)
+    confirm_outage(session, work, agreed=target.force)
+    apply_edit(session, work)
     session.goals.append(Goal(words[0], State.OFF_NODE, target.node))
 
 
-def _quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
+def _change_quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
     """Apply a temporary change without printing its notes, which assume that it is permanent."""
-    return change(session, work, quietly=True)
+    return apply_edit(session, work, quietly=True)
 
 
 # -- restart -----------------------------------------------------------------------------------------------------
@@ -159,12 +159,12 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
 
     Resources that are not running are only started.
     """
-    words = untagged(session, words)
+    words = expand_tags(session, words)
     if session.is_file:
-        change(session, lambda cib: _start(cib, words))
+        apply_edit(session, lambda cib: _start(cib, words))
         return None
     cib = session.cib()
-    places = {name: where(session, name) for name in words}
+    places = {name: active_nodes(session, name) for name in words}
     before = {name: _target_roles(cib, name) for name in words if places[name]}
     idle = [name for name in words if name not in before]
     for name in idle:
@@ -180,17 +180,17 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
 
     baseline = take_baseline(session)
     with uninterrupted():
-        _quietly(session, work)
+        _change_quietly(session, work)
     code = wait_for_transition(session, baseline, SECONDS)
     session.goals += [Goal(name, State.STARTED) for name in words]
-    tell_moved(session, places)
+    report_moved(session, places)
     return code
 
 
-def tell_moved(session: Session, places: dict[str, list[str]]) -> None:
+def report_moved(session: Session, places: dict[str, list[str]]) -> None:
     """Report the resources that changed nodes, which happens because a stopped resource has no stickiness."""
     for name, before in places.items():
-        now = where(session, name)
+        now = active_nodes(session, name)
         if before and now and {*now} != {*before}:
             session.note(f"{name} ran on {' '.join(before)}, and runs on {' '.join(now)} now")
 
@@ -201,12 +201,16 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
         stops = ", and with it all services on that node" if session.cib().remote_node(name) else ""
         session.note(f"ordering {name} to stop{stops}")
     baseline = take_baseline(session)
-    with all_or_nothing(session.tell, lambda: _quietly(session, lambda cib: _restore(cib, before))):
-        _quietly(session, lambda cib: _stop(cib, list(before)))
+    with all_or_nothing(session.tell, lambda: _change_quietly(session, lambda cib: _restore(cib, before))):
+        _change_quietly(session, lambda cib: _stop(cib, list(before)))
         code = wait_for_transition(session, baseline, SECONDS)
-        left = [f"{name} on {' '.join(nodes)}" for name in before if (nodes := _left(session, name, places[name]))]
+        left = [
+            f"{name} on {' '.join(nodes)}"
+            for name in before
+            if (nodes := _still_active_on(session, name, places[name]))
+        ]
     if code is not ExitCode.OK or left:
-        _quietly(session, lambda cib: _restore(cib, before))
+        _change_quietly(session, lambda cib: _restore(cib, before))
         raise failed(
             f"not everything stopped: {', '.join(left) or ' '.join(before)}",
             "`status` shows failed actions",
@@ -214,7 +218,7 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
         )
 
 
-def _left(session: Session, name: str, before: list[str]) -> list[str]:
+def _still_active_on(session: Session, name: str, before: list[str]) -> list[str]:
     """Return the nodes where a resource is still active. Lost nodes count only if it ran nowhere else."""
     board = session.board()
     others = board.lost() if set(before) - board.lost() else set()
@@ -235,7 +239,7 @@ def _start(cib: Cib, names: list[str]) -> None:
 def _target_roles(cib: Cib, name: str) -> dict[str, str]:
     """Return the explicit target-role of the resource (or its enclosing clone) and of its members, by id."""
     found = {}
-    for element in roles.whole_clone(cib.resource(name)).iter(*RESOURCES):
+    for element in roles.enclosing_clone(cib.resource(name)).iter(*RESOURCES):
         pair = values.find_pair(element, "meta_attributes", "target-role")
         if pair is not None:
             found[element.get("id", "")] = pair.get("value", "")

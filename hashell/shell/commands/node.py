@@ -9,25 +9,25 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.histories import check_nothing_left
-from hashell.client.nodeattributes import end_objection, end_transient
-from hashell.grammar.cib import Cib, no_node
+from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
+from hashell.grammar.cib import Cib, unknown_node_error
 from hashell.grammar.edit import nodes
-from hashell.grammar.edit.nodetraces import also_about, delete_traces, only_about
+from hashell.grammar.edit.nodetraces import delete_node_references, find_exclusive_references, find_shared_references
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
-from hashell.model.nodenames import hint
+from hashell.model.nodenames import unknown_node_hint
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values import boolean, is_true
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.freeing import agree_to_transient
-from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
-from hashell.shell.commands.resource import change
+from hashell.shell.commands.freeing import confirm_transient_attribute
+from hashell.shell.commands.leaving import confirm_outage, confirm_standby, describe_outage
+from hashell.shell.commands.resource import apply_edit
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 
-def _names(session: Session, words: Arguments) -> list[str]:
+def _target_nodes(session: Session, words: Arguments) -> list[str]:
     """Return the nodes that a command applies to, by default the local node."""
     if words and not words.has("--all"):
         return words
@@ -65,22 +65,22 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def _set(session: Session, words: Arguments, attribute: str, value: str) -> list[str]:
-    names = _names(session, words)
+    names = _target_nodes(session, words)
 
     def work(cib: Cib) -> None:
         for name in names:
             nodes.set_node_attribute(cib, name, attribute, value)
 
-    cib = change(session, work)
-    for name in (name for name in names if nodes.transient(cib.root, name, attribute)):
-        session.run(end_objection(session.cluster(), name, attribute))
+    cib = apply_edit(session, work)
+    for name in (name for name in names if nodes.find_transient_pairs(cib.root, name, attribute)):
+        session.run(clear_transient_if_false(session.cluster(), name, attribute))
     return names
 
 
 def standby(session: Session, words: Arguments) -> None:
     until_reboot = "reboot" in words[-1:]
-    names = _names(session, Arguments((w for w in words if w not in ("reboot", "forever")), words.options))
-    agree_to_standby(session, names)
+    names = _target_nodes(session, Arguments((w for w in words if w not in ("reboot", "forever")), words.options))
+    confirm_standby(session, names)
     session.goals += [Goal(name, State.STANDBY) for name in names]
     if until_reboot:
         for name in names:
@@ -91,39 +91,39 @@ def standby(session: Session, words: Arguments) -> None:
         session.note(f"standby node {name}")
 
 
-def _end(session: Session, words: Arguments, attribute: str) -> list[str]:
+def _clear_attribute(session: Session, words: Arguments, attribute: str) -> list[str]:
     """Clear both the permanent and the transient standby or maintenance attribute, and return the nodes."""
-    names = _names(session, words)
+    names = _target_nodes(session, words)
 
     def work(cib: Cib) -> None:
         for name in names:
-            nodes.end_node_attribute(cib, name, attribute)
+            nodes.clear_node_attribute(cib, name, attribute)
 
-    change(session, work)
+    apply_edit(session, work)
     for name in names:
-        session.run(end_transient(session.cluster(), name, attribute))
+        session.run(clear_transient(session.cluster(), name, attribute))
     return names
 
 
 def online(session: Session, words: Arguments) -> None:
-    names = _end(session, words, "standby")
+    names = _clear_attribute(session, words, "standby")
     for name in names:
         session.note(f"online node {name}")
-    _tell_unused(session, names)
+    _warn_if_unavailable(session, names)
 
 
-def _tell_unused(session: Session, names: list[str]) -> None:
+def _warn_if_unavailable(session: Session, names: list[str]) -> None:
     """Warn about nodes that remain offline, or in standby because of a resource failure."""
     if session.is_file:
         return
     board = session.board()
     for node in board.nodes:
-        if node.name in names and (failed_one := board.put_in_standby(node.name)):
+        if node.name in names and (failed_one := board.find_standby_cause(node.name)):
             message = f"{node.name} is still in standby because {failed_one} failed"
             session.tell(Warned(message=message, hint=f"`resource cleanup {failed_one}` clears the failure"))
         if node.name in names and node.state == "offline":
             way = ": `{}` brings it back" if node.can_start else "; it reconnects when its host is up, `{}` retries now"
-            back = way.format(command) if (command := node.way_back()) else ""
+            back = way.format(command) if (command := node.start_command()) else ""
             session.tell(Warned(message=f"{node.name} is still offline{back}"))
 
 
@@ -133,13 +133,13 @@ def maintenance(session: Session, words: Arguments) -> None:
 
 
 def ready(session: Session, words: Arguments) -> None:
-    names = _end(session, words, "maintenance")
+    names = _clear_attribute(session, words, "maintenance")
     for name in names:
         session.note(f"{name} is no longer in maintenance")
-    _tell_unused(session, names)
+    _warn_if_unavailable(session, names)
 
 
-def _refuse_inside(session: Session, name: str, what: str) -> None:
+def _refuse_guest_node(session: Session, name: str, what: str) -> None:
     """Raise HashellError for a guest or bundle node, which is recovered by restarting its container resource."""
     remote = session.cib().remote_node(name)
     if remote is not None and remote.kind is not NodeKind.REMOTE:
@@ -152,7 +152,7 @@ def _refuse_inside(session: Session, name: str, what: str) -> None:
 
 def fence(session: Session, words: list[str]) -> None:
     session.cib().node(words[0])
-    _refuse_inside(session, words[0], "is needed to stop it")
+    _refuse_guest_node(session, words[0], "is needed to stop it")
     answered = session.options.yes or session.options.force
     if not answered and not session.is_file and not has_fencing_method(session.cib().query):
         raise failed(
@@ -162,22 +162,22 @@ def fence(session: Session, words: list[str]) -> None:
         )
     asked = None if answered else time.time()  # without a prompt, no earlier fencing can satisfy the request
     if not session.is_file:
-        session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Continue")
+        session.confirm(f"Fencing {words[0]} cuts it off or restarts it{describe_outage(session, words[:1])}. Continue")
     session.run(session.cluster().fence(words[0], asked=asked))
     session.note(f"{words[0]} was fenced")
 
 
 def clearstate(session: Session, words: Arguments) -> None:
-    from hashell.status.board.build import state_of
-    from hashell.status.simulation.leaving import unseen
+    from hashell.status.board.build import read_node_state
+    from hashell.status.simulation.leaving import describe_partition_risk
 
-    name = _names(session, words)[0]
-    _refuse_inside(session, name, "has to be waited for")
+    name = _target_nodes(session, words)[0]
+    _refuse_guest_node(session, name, "has to be waited for")
     if not session.is_file:
-        unknown = unseen(session.cib().root, [name], "its services may run twice")
+        unknown = describe_partition_risk(session.cib().root, [name], "its services may run twice")
         asked = f"Confirm only if {name} is really down: its resources are started elsewhere. Is it down"
         session.confirm(f"{unknown}. {asked}" if unknown else asked)
-    session.run(session.cluster().confirm_fenced(name, lambda: state_of(session.cluster(), name)))
+    session.run(session.cluster().confirm_fenced(name, lambda: read_node_state(session.cluster(), name)))
     session.note(f"{name} is confirmed as down")
     with suppress(HashellError):
         if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):
@@ -192,7 +192,7 @@ def delete(session: Session, words: Arguments) -> None:
     """Delete a node from the CIB and, with --all, the objects that concern only that node."""
     name = words[0]
     if name not in session.cib().member_names():
-        _refuse_needed(session.cib().remote_node(name))
+        _refuse_resource_node(session.cib().remote_node(name))
     if not session.is_file:
         state = next((n.state for n in session.board().nodes if n.name == name), "")
         if state == "UNCLEAN":
@@ -207,18 +207,18 @@ def delete(session: Session, words: Arguments) -> None:
     gone: list[str] = []
 
     def edit(cib: Cib) -> None:
-        gone[:] = delete_traces(cib, name) if words.has("--all") else []
+        gone[:] = delete_node_references(cib, name) if words.has("--all") else []
         nodes.delete_node(cib, name)
 
-    cib = change(session, edit)
+    cib = apply_edit(session, edit)
     if not session.is_file:
         session.run(session.cluster().forget_node(name))
     session.note(f"node {name} deleted" + (f", and with it {' '.join(gone)}" if gone else ""))
-    for left in [*only_about(cib, name), *also_about(cib, name)]:
+    for left in [*find_exclusive_references(cib, name), *find_shared_references(cib, name)]:
         session.tell(Warned(message=f"{left} still refers to {name}", hint=f"configure edit {left}"))
 
 
-def _refuse_needed(remote: RemoteNode | None) -> None:
+def _refuse_resource_node(remote: RemoteNode | None) -> None:
     """Raise HashellError for a node that a resource defines, because it would reappear immediately."""
     if remote is None:
         return
@@ -241,7 +241,7 @@ def server(session: Session, words: list[str]) -> None:
     known = cib.node_names()
     for name in words:
         if name not in known:
-            raise no_node(name, hint(name, known))
+            raise unknown_node_error(name, unknown_node_hint(name, known))
     addresses = ring_addresses(session)
     for name in words or known:
         remote = cib.remote_node(name)
@@ -259,10 +259,10 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         def work(cib: Cib) -> None:
             nodes.set_node_attribute(cib, name, attribute, value, tag=tag)
 
-        agree_to_change(session, work)
-        cib = change(session, work)
+        confirm_outage(session, work)
+        cib = apply_edit(session, work)
         if tag == "instance_attributes" and value is not None:
-            _tell_in_vain(session, cib, name, attribute, value)
+            _warn_if_ineffective(session, cib, name, attribute, value)
     elif verb == "show" and len(words) == 3:
         value = nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
@@ -278,11 +278,11 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         )
 
 
-def _tell_in_vain(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
+def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
     """Warn if a permanent attribute has no effect, because it is an invalid boolean or a transient one overrides it."""
     if attribute in ("standby", "maintenance") and boolean(value) is None:
         session.tell(Warned(message=f"{attribute}={value} counts as off", hint=f"`node {attribute} {name}` sets it"))
-    other = next((pair.get("value", "") for pair in nodes.transient(cib.root, name, attribute)), value)
+    other = next((pair.get("value", "") for pair in nodes.find_transient_pairs(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = f"this has no effect yet: the status attribute {attribute}={other} overrides it until {name} restarts"
         command = shlex.join(("node", "status-attr", name, "delete", attribute))
@@ -311,10 +311,10 @@ def status_attr(session: Session, words: list[str]) -> None:
         # The attribute manager would store a value even for a nonexistent node.
         known = session.cib().node_names() if value is not None else [name]
         if name.lower() not in map(str.lower, known):
-            raise no_node(name, hint(name, known))
-        agree_to_transient(session, name, attribute, value)
+            raise unknown_node_error(name, unknown_node_hint(name, known))
+        confirm_transient_attribute(session, name, attribute, value)
         if attribute == "standby" and is_true(value):
-            agree_to_standby(session, [name])
+            confirm_standby(session, [name])
         session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise HashellError(

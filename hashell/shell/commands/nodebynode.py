@@ -8,16 +8,16 @@ from contextlib import nullcontext
 from functools import partial
 
 from hashell.client.diagnostics import CommandFailed, Note, failed
-from hashell.client.hosts import Host, all_hosts, at_once, own_of
+from hashell.client.hosts import Host, all_hosts, local_or_first, map_hosts
 from hashell.client.voter import resource_hosts
 from hashell.deploy.events import note
-from hashell.deploy.lock import locked
+from hashell.deploy.lock import lock_node_list
 from hashell.deploy.migration import facts, order, rolling, survey
 from hashell.deploy.migration.facts import Facts
-from hashell.deploy.migration.order import Order
-from hashell.deploy.migration.releases import Release, apart
-from hashell.deploy.migration.turn import Work, plan
-from hashell.deploy.migration.watched import wait_well
+from hashell.deploy.migration.order import RollingJob
+from hashell.deploy.migration.releases import Release, version_skew_warnings
+from hashell.deploy.migration.turn import NodeOperation, plan
+from hashell.deploy.migration.watched import wait_healthy
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, replace
 from hashell.model import turns
@@ -32,15 +32,15 @@ from hashell.shell.session import Session
 class Job:
     """A rolling operation: the request, the work on each node, and its additional preflight checks."""
 
-    ordered: Order
-    work: Work
+    ordered: RollingJob
+    work: NodeOperation
     findings: Callable[[Cib, str, Sequence[Facts]], Iterable[Diagnostic]]  # checks the CIB, corosync.conf, hosts
     files: Callable[[Cib], Collection[Sequence[str]]] = lambda _: ()  # the files that the hosts must have
     alone: bool = False  # take the cluster-wide lock before the checks: several hosts may start this at once
 
 
 @dataclass(frozen=True)
-class _Look:
+class _Preflight:
     """The results of the preflight checks."""
 
     machines: Sequence[Facts]
@@ -53,7 +53,7 @@ class _Look:
         return [one for one in self.findings if one.severity is Severity.ERROR]
 
 
-def members(session: Session) -> list[Host]:
+def member_hosts(session: Session) -> list[Host]:
     """Return the hosts that can run resources. Raises HashellError on an embedded cluster."""
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
@@ -73,9 +73,9 @@ def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
             raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(known)}", reason="no-such-node")
 
 
-def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
+def check_job(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
     """Run the preflight checks and print the results, without changing anything."""
-    found = _look(session, WatchedCluster(session), hosts, job)
+    found = _run_preflight(session, WatchedCluster(session), hosts, job)
     _show(session, found, job, form)
     if found.obstacles:
         return ExitCode.ERROR
@@ -84,25 +84,25 @@ def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
     return ExitCode.OK
 
 
-def go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
+def run_job(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
     """Start or resume a rolling operation. Raises HashellError if a check or a step fails."""
     here = next((host.name for host in hosts if host.local), "")
-    with order.held(NodeSettings()), locked(session.tell, hosts) if job.alone else nullcontext():
-        return _go(session, hosts, replace(job, ordered=replace(job.ordered, by=here)), begun=begun)
+    with order.lock_job(NodeSettings()), lock_node_list(session.tell, hosts) if job.alone else nullcontext():
+        return _run_locked(session, hosts, replace(job, ordered=replace(job.ordered, by=here)), begun=begun)
 
 
-def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
+def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
     cluster, settings, ordered, work = WatchedCluster(session), NodeSettings(), job.ordered, job.work
-    if rolling.is_broken_off(cluster, ordered):
-        rolling.finish(session.tell, cluster, hosts, ordered, work, alone=job.alone)
+    if rolling.is_interrupted(cluster, ordered):
+        rolling.finish_interrupted(session.tell, cluster, hosts, ordered, work, alone=job.alone)
         ordered = replace(ordered, turn="")
         job = replace(job, ordered=ordered)
     if begun:
-        wait_well(session.tell, cluster, ordered.services)
-    found = _look(session, cluster, hosts, job)
+        wait_healthy(session.tell, cluster, ordered.services)
+    found = _run_preflight(session, cluster, hosts, job)
     if not found.waiting and not begun:
         chosen = [Release(one.name, one.hashell) for one in found.machines if one.name in ordered.nodes]
-        unlike = list(apart(chosen)) if ordered.work == turns.INSTALL else []
+        unlike = list(version_skew_warnings(chosen)) if ordered.work == turns.INSTALL else []
         session.tell(*unlike)
         done = "each node already runs its installed release" if unlike else "nothing is left to do"
         session.note(f"{' '.join(ordered.nodes)}: {done}")
@@ -121,7 +121,7 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
         note(session.tell, f"the current configuration was saved to {kept}")
     order.write(settings, ordered)
     session.connection.count_change()
-    rolling.carry_on(session.tell, cluster, hosts, ordered, work, alone=job.alone)
+    rolling.change_remaining_nodes(session.tell, cluster, hosts, ordered, work, alone=job.alone)
     session.note(f"{' '.join(ordered.nodes)}: done, and the cluster is healthy")
     return ExitCode.OK
 
@@ -129,32 +129,32 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
 # Preflight checks
 
 
-def _look(session: Session, cluster: WatchedCluster, hosts: list[Host], job: Job) -> _Look:
+def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host], job: Job) -> _Preflight:
     """Inspect the hosts and the cluster, and return the findings. Raises HashellError if a host is unreachable."""
     ordered, cib = job.ordered, Cib(session.connection.read_cib())
     needed, chosen = job.files(cib), [host for host in hosts if host.name in ordered.nodes]
-    machines = at_once(hosts, lambda host: facts.look(host, needed))
-    waiting = [host for host, done in zip(chosen, at_once(chosen, job.work.is_done)) if not done]
+    machines = map_hosts(hosts, lambda host: facts.gather_facts(host, needed))
+    waiting = [host for host, done in zip(chosen, map_hosts(chosen, job.work.is_done)) if not done]
     waiting.sort(key=partial(rolling.rank, cluster))
-    conf = own_of(hosts).conf()
+    conf = local_or_first(hosts).conf()
     findings = [
-        *survey.of_machines([one for one in machines if one.name in ordered.nodes]),
-        *(survey.of_quorum(conf) if ordered.standby else []),
-        *survey.of_configuration(cib),
+        *survey.check_hosts([one for one in machines if one.name in ordered.nodes]),
+        *(survey.check_quorum(conf) if ordered.standby else []),
+        *survey.check_configuration(cib),
         *job.findings(cib, conf, [one for one in machines if one.name in ordered.nodes]),
-        *(_of_services(cib, waiting) if ordered.standby else []),
-        *_of_state(cluster, cib, ordered),
+        *(_check_outages(cib, waiting) if ordered.standby else []),
+        *_check_cluster_state(cluster, cib, ordered),
     ]
     steps = plan(cluster, waiting[0], job.work, ordered).lines()[1:] if waiting else []
-    return _Look(machines, waiting, steps, findings)
+    return _Preflight(machines, waiting, steps, findings)
 
 
-def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
+def _check_outages(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
     """Yield an error for each node whose standby would stop resources that cannot run elsewhere."""
-    from hashell.status.simulation.leaving import in_standby
+    from hashell.status.simulation.leaving import predict_standby_outage
 
     for host in waiting:
-        words = in_standby(cib.root, [host.name]).words()
+        words = predict_standby_outage(cib.root, [host.name]).words()
         if words:
             yield CommandFailed(
                 message=f"{host.name}: {words}",
@@ -163,7 +163,7 @@ def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
             )
 
 
-def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Diagnostic]:
+def _check_cluster_state(cluster: WatchedCluster, cib: Cib, ordered: RollingJob) -> Iterator[Diagnostic]:
     """Yield the cluster's current problems, or only a note if an interrupted run explains them."""
     left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *turns.in_standby(cib.root)])
     if left:
@@ -180,7 +180,7 @@ def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Dia
 # Output
 
 
-def _show(session: Session, found: _Look, job: Job, form: str) -> None:
+def _show(session: Session, found: _Preflight, job: Job, form: str) -> None:
     names = [host.name for host in found.waiting]
     if form == "json":
         answer = {

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.shell.preferences import PREFERENCES, known
+from hashell.shell.preferences import PREFERENCES, find_preference
 from hashell.shell.session import Session
 
 
 def show(session: Session, words: list[str]) -> None:
     preferences = session.preferences
     if words and words[0] != "all":
-        session.out(preferences.get(known(words[0]).name))
+        session.out(preferences.get(find_preference(words[0]).name))
         return
     names = [n for n in PREFERENCES if words or preferences.get(n) != PREFERENCES[n].default]
     for name in names:
@@ -27,7 +27,7 @@ def set_(session: Session, words: list[str]) -> None:
         save(session, [])
 
 
-def _single(name: str) -> Callable[[Session, list[str]], None]:
+def _make_setter(name: str) -> Callable[[Session, list[str]], None]:
     """Return a handler that sets the named preference."""
 
     def handler(session: Session, words: list[str]) -> None:
@@ -36,18 +36,18 @@ def _single(name: str) -> Callable[[Session, list[str]], None]:
     return handler
 
 
-set_add_quotes = _single("core.add_quotes")
-set_check_frequency = _single("core.check_frequency")
-set_check_mode = _single("core.check_mode")
-set_colorscheme = _single("color.scheme")
-set_editor = _single("core.editor")
-set_manage_children = _single("core.manage_children")
-set_output = _single("color.style")
-set_pager = _single("core.pager")
-set_skill_level = _single("core.skill_level")
-set_sort_elements = _single("core.sort_elements")
-set_user = _single("core.user")
-set_wait = _single("core.wait")
+set_add_quotes = _make_setter("core.add_quotes")
+set_check_frequency = _make_setter("core.check_frequency")
+set_check_mode = _make_setter("core.check_mode")
+set_colorscheme = _make_setter("color.scheme")
+set_editor = _make_setter("core.editor")
+set_manage_children = _make_setter("core.manage_children")
+set_output = _make_setter("color.style")
+set_pager = _make_setter("core.pager")
+set_skill_level = _make_setter("core.skill_level")
+set_sort_elements = _make_setter("core.sort_elements")
+set_user = _make_setter("core.user")
+set_wait = _make_setter("core.wait")
 
 
 def save(session: Session, words: list[str]) -> None:

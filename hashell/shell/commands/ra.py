@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.client.diagnostics import failed
-from hashell.grammar.agents import named_agent
+from hashell.grammar.agents import resolve_agent_name
 from hashell.model.agentmeta import AgentMetadata
 from hashell.model.commandcodes import ExitCode
-from hashell.shell.output import table
+from hashell.shell.output import format_table
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def list_(session: Session, words: list[str]) -> None:
     names = sorted({name for provider in providers for name in agents.types(standard, provider)})
     if not names:
         raise failed(f"no agents of class {' '.join(words)}", "see: ra classes", reason="no-such-agent")
-    _columns(session, names)
+    _print_columns(session, names)
 
 
 def providers(session: Session, words: list[str]) -> None:
@@ -55,11 +55,11 @@ def info(session: Session, words: list[str]) -> None:
     if words == [_FENCER]:
         from hashell.model.fenceoptions import FENCE_OPTIONS
 
-        lines = ["Parameters of every fencing device ([]: default):", "", *map(_explained, FENCE_OPTIONS)]
+        lines = ["Parameters of every fencing device ([]: default):", "", *map(_describe_option, FENCE_OPTIONS)]
         session.out("\n".join(lines))
         return
     agents = ClusterAgents(session.connection)
-    parts = named_agent(agents, ":".join([*words[1:], words[0]]))
+    parts = resolve_agent_name(agents, ":".join([*words[1:], words[0]]))
     metadata = agents.metadata(parts[0], parts[1], parts[2])
     session.out("\n".join(info_lines(":".join(p for p in parts if p), metadata)))
 
@@ -68,10 +68,10 @@ def _property_lines() -> list[str]:
     """Return the descriptions of all cluster properties, formatted like agent parameters."""
     from hashell.model.clusteroptions import PROPERTIES
 
-    return ["Properties of the cluster ([]: default):", "", *(_explained(o) for o in PROPERTIES.values())]
+    return ["Properties of the cluster ([]: default):", "", *(_describe_option(o) for o in PROPERTIES.values())]
 
 
-def _explained(option: Option) -> str:
+def _describe_option(option: Option) -> str:
     kind = "|".join(option.choices) or option.kind
     return f"{option.name} ({kind}{f', [{option.default}]' if option.default else ''}): {option.text}"
 
@@ -84,17 +84,17 @@ def property_help(session: Session, words: list[str]) -> None:
         option = PROPERTIES.get(word.partition("=")[0])
         if option is None:
             raise failed(f"there is no property {word}", "see: ra info cluster", reason="no-such-property")
-        session.out(_explained(option))
+        session.out(_describe_option(option))
 
 
-def property_names(session: Session) -> None:
+def print_property_names(session: Session) -> None:
     """Print the names of all cluster properties in columns."""
     from hashell.model.clusteroptions import PROPERTIES
 
-    _columns(session, sorted(PROPERTIES))
+    _print_columns(session, sorted(PROPERTIES))
 
 
-def _columns(session: Session, names: list[str]) -> None:
+def _print_columns(session: Session, names: list[str]) -> None:
     width = max(map(len, names)) + 2
     columns = max(1, 80 // width)
     for start in range(0, len(names), columns):
@@ -106,9 +106,9 @@ def validate(session: Session, words: list[str]) -> ExitCode:
     from hashell.ra.agent import AgentId, AgentJob
 
     agents = ClusterAgents(session.connection)
-    agent = AgentId(*named_agent(agents, words[0]))
+    agent = AgentId(*resolve_agent_name(agents, words[0]))
     params = dict(w.partition("=")[::2] for w in words[1:])
-    known = {p.name for p in agents.metadata(*named_agent(agents, words[0])).parameters}
+    known = {p.name for p in agents.metadata(*resolve_agent_name(agents, words[0])).parameters}
     for name in params:
         if name not in known:
             raise failed(f"{agent} has no parameter {name}", f"ra info {words[0]}", reason="no-such-parameter")
@@ -145,7 +145,7 @@ def info_lines(name: str, metadata: AgentMetadata) -> list[str]:
     lines += ["", "Operations' defaults (advisory minimum):", ""]
     actions = [a for a in metadata.actions if a.name not in ("meta-data", "validate-all")]
     advice = [(("timeout", a.timeout), ("interval", a.interval), ("role", a.role)) for a in actions]
-    return lines + table(
+    return lines + format_table(
         ((a.name, " ".join(f"{key}={value}" for key, value in pairs if value)) for a, pairs in zip(actions, advice)),
         14,
         margin="    ",

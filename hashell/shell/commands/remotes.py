@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, all_hosts, other_host
+from hashell.client.hosts import Host, all_hosts, parse_ssh_host
 from hashell.client.voter import resource_hosts
-from hashell.deploy.plan import carry_out
+from hashell.deploy.plan import execute_plan
 from hashell.deploy.remotes import adding, removing
 from hashell.deploy.remotes.adding import RemoteOptions
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.cluster import for_members
-from hashell.shell.commands.leaving import also_lost
+from hashell.shell.commands.cluster import refuse_on_remote_node
+from hashell.shell.commands.leaving import describe_outage
 from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -21,7 +21,7 @@ _ADD = "add-remote [-y] [-q] [-n NAME] [-i ADDRESS] [-p PORT] HOST"
 _REMOVE = "remove-remote [-y] [-F] NODE [HOST]"
 
 
-def _wrong(usage: str, problem: str) -> HashellError:
+def _usage_error(usage: str, problem: str) -> HashellError:
     return HashellError(WrongArguments(command=f"cluster.{usage.partition(' ')[0]}", usage=usage, problem=problem))
 
 
@@ -31,7 +31,7 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     Raises HashellError on a remote node, which cannot run `command`, and on an embedded cluster, with the hint
     `embedded`.
     """
-    for_members(session, command)
+    refuse_on_remote_node(session, command)
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
@@ -42,10 +42,10 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
 
 def add(session: Session, words: Arguments) -> ExitCode:
     if len(words) != 1:
-        raise _wrong(_ADD, "expected one host")
+        raise _usage_error(_ADD, "expected one host")
     port = words.get("--port")
     if port and not (port.isdigit() and 0 < int(port) < 65536):
-        raise _wrong(_ADD, f"invalid port '{port}'")
+        raise _usage_error(_ADD, f"invalid port '{port}'")
     options = RemoteOptions(
         words[0],
         name=words.get("--name"),
@@ -57,7 +57,7 @@ def add(session: Session, words: Arguments) -> ExitCode:
         session, f"cluster add-remote {words[0]}", "create them at start: cluster start --embedded 3 --remotes 5"
     )
     running = SessionCluster(session)
-    found = adding.look(session.tell, running, members, options)
+    found = adding.inspect_candidate(session.tell, running, members, options)
     if found.is_done:
         session.note(f"{found.name} is a remote node already, and {found.state}")
         return ExitCode.OK
@@ -70,7 +70,7 @@ def add(session: Session, words: Arguments) -> ExitCode:
         for line in plan.lines():
             session.out(line)
     session.confirm(f"Make {found.host.name} a remote node", yes=words.has("--yes"))
-    return carry_out(plan, session.tell)
+    return execute_plan(plan, session.tell)
 
 
 def _services(session: Session, name: str) -> list[str]:
@@ -80,14 +80,14 @@ def _services(session: Session, name: str) -> list[str]:
 
 def remove(session: Session, words: Arguments) -> ExitCode:
     if len(words) not in (1, 2):
-        raise _wrong(_REMOVE, "expected one node")
+        raise _usage_error(_REMOVE, "expected one node")
     force = session.options.force or words.has("--force")
     name = words[0]
     _members(session, f"cluster remove-remote {name}", f"resource stop {name}, then: configure delete {name}")
     running = SessionCluster(session)
     node = removing.find(running, name)
-    host = other_host(words[1]) if len(words) == 2 else removing.host_of(node)
-    found = removing.reach(node, host, force=force)
+    host = parse_ssh_host(words[1]) if len(words) == 2 else removing.host_of(node)
+    found = removing.inspect_if_reachable(node, host, force=force)
     services = _services(session, node.name)
     running.check_leaves_nothing(session.cib().root, node.name)
     if found is None:
@@ -96,6 +96,6 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     if not words.has("--quiet"):
         for line in plan.lines():
             session.out(line)
-    lost = also_lost(session, [node.name])
+    lost = describe_outage(session, [node.name])
     session.confirm(f"This removes {node.name} from the cluster{lost}. Continue", yes=force or words.has("--yes"))
-    return carry_out(plan, session.tell)
+    return execute_plan(plan, session.tell)

@@ -14,20 +14,20 @@ from pathlib import Path
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import masked, without_secrets
-from hashell.model.xmltext import pretty, unpacked
+from hashell.model.secrets import redact_configuration, redact_named_values
+from hashell.model.xmltext import decompress_cib, pretty
 from hashell.settings import cache_dir
 from hashell.shell.commandline import version_text
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.history import cluster_source, progress, tell_gaps
-from hashell.shell.reportoptions import PACKINGS, ReportOptions, read_options
+from hashell.shell.commands.history import cluster_source, progress, warn_of_gaps
+from hashell.shell.reportoptions import COMPRESSION_BY_SUFFIX, ReportOptions, read_options
 from hashell.shell.session import Session
-from hashell.status.history.cache import new_folder
-from hashell.status.history.gathering import Answer, Gathering, Wanted
+from hashell.status.history.cache import create_process_dir
+from hashell.status.history.gathering import FetchRequest, FetchResult, HistoryFetcher
 from hashell.status.history.liverecords import hosts_with_records, named_hosts
-from hashell.status.history.logtext import Clock, within
+from hashell.status.history.logtext import Clock, clip_log
 
 # The commands to run on each host, by the name of their output file.
 _STATE = {
@@ -54,12 +54,12 @@ def report(session: Session, words: Arguments) -> None:
     """Collect a report. Raises HashellError if no node responds or the report cannot be written."""
     options = read_options(words, time.time())
     hosts = _hosts(session, options)
-    _check_place(options)
-    work = new_folder()
+    _check_destination(options)
+    work = create_process_dir()
     try:
         top = work / options.name
         top.mkdir()
-        wanted = Wanted(
+        wanted = FetchRequest(
             options.start,
             options.end,
             tuple(options.extra),
@@ -67,8 +67,8 @@ def report(session: Session, words: Arguments) -> None:
             {} if "Q" in options.flags else _STATE,
         )
         with progress(session, "collecting from", [h.name for h in hosts]) as told:
-            answers = Gathering(wanted, top, told, options.ssh).run(hosts)
-        tell_gaps(session, answers)
+            answers = HistoryFetcher(wanted, top, told, options.ssh).run(hosts)
+        warn_of_gaps(session, answers)
         there = [a for a in answers if not a.problem]
         if not there:
             raise failed(
@@ -81,14 +81,14 @@ def report(session: Session, words: Arguments) -> None:
             if not any(list(answer.folder.glob(name)) for answer in there):
                 session.tell(Warned(message=f"no node has {pattern}"))
         for answer in there:
-            _clean(answer, options)
-        _cluster(session, top, options)
-        _crashes(top, options)
+            _trim_and_redact(answer, options)
+        _write_cluster_state(session, top, options)
+        _copy_crash_files(top, options)
         _write_gaps(top, answers)
         if "v" in options.flags:
             for path in sorted(p for p in top.rglob("*") if p.is_file()):
                 session.out(f"{path.stat().st_size:>10} {path.relative_to(work)}")
-        _put(top, options)
+        _store_report(top, options)
     except OSError as error:
         raise failed(
             f"cannot write {options.path}: {error.strerror}", "choose another path", reason="cannot-write"
@@ -112,7 +112,7 @@ def _hosts(session: Session, options: ReportOptions) -> list[Host]:
     return named_hosts(options.nodes, known) if options.nodes else known
 
 
-def _check_place(options: ReportOptions) -> None:
+def _check_destination(options: ReportOptions) -> None:
     """Raise HashellError if the destination is unusable, before time is spent on collecting."""
     path = options.path
     if not path.parent.is_dir():
@@ -137,7 +137,7 @@ def _check_place(options: ReportOptions) -> None:
         )
 
 
-def _put(top: Path, options: ReportOptions) -> None:
+def _store_report(top: Path, options: ReportOptions) -> None:
     """Move or pack the finished report to its destination, readable only by its owner."""
     path = options.path
     if "d" in options.flags:
@@ -148,7 +148,7 @@ def _put(top: Path, options: ReportOptions) -> None:
         return
     handle, temporary = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     try:
-        mode = f"w:{PACKINGS[options.ending or '.tar.gz']}"
+        mode = f"w:{COMPRESSION_BY_SUFFIX[options.ending or '.tar.gz']}"
         with os.fdopen(handle, "wb") as file, tarfile.open(fileobj=file, mode=mode) as tar:  # type: ignore[call-overload]
             tar.add(top, top.name)
             file.flush()
@@ -161,46 +161,48 @@ def _put(top: Path, options: ReportOptions) -> None:
 # Report contents
 
 
-def _clean(answer: Answer, options: ReportOptions) -> None:
+def _trim_and_redact(answer: FetchResult, options: ReportOptions) -> None:
     """Trim a node's logs to the period, and redact secrets in all its files."""
     clock = Clock(answer.offset)
     for path in sorted(p for p in answer.folder.rglob("*") if p.is_file() and p.name != "collected.json"):
         stat, data = path.stat(), path.read_bytes()
         if path.parent.name == "pengine":
-            new = _masked_input(data, options)
+            new = _redact_input(data, options)
         elif b"\0" in data[:4096]:
             continue
         else:
             text = data.decode("utf-8", "replace")
             if ".log" in path.name:
-                text = within(text, clock, stat.st_mtime, options.start, options.end)
+                text = clip_log(text, clock, stat.st_mtime, options.start, options.end)
             elif path.name == "corosync.conf":
-                text = _without_key(text)
-            new = _masked(text, options, is_log=".log" in path.name).encode()
+                text = _redact_key(text)
+            new = _redact(text, options, is_log=".log" in path.name).encode()
         path.write_bytes(new)
         os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
 
 
-def _without_key(conf: str) -> str:
+def _redact_key(conf: str) -> str:
     """Redact any inline encryption key in the text of corosync.conf."""
     return re.sub(r"(?m)^(\s*key\s*:\s*).*$", r"\1******", conf)
 
 
-def _masked(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
+def _redact(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
     """Redact the values that match the report's patterns and, in CIBs and logs, secret agent parameters too."""
-    return masked(without_secrets(text) if is_log or text.lstrip().startswith("<") else text, options.patterns)
+    return redact_named_values(
+        redact_configuration(text) if is_log or text.lstrip().startswith("<") else text, options.patterns
+    )
 
 
-def _masked_input(data: bytes, options: ReportOptions) -> bytes:
+def _redact_input(data: bytes, options: ReportOptions) -> bytes:
     try:
-        text = unpacked(data).decode("utf-8", "replace")
+        text = decompress_cib(data).decode("utf-8", "replace")
     except (OSError, ValueError):
         return b""  # half written
-    new = _masked(text, options).encode()
+    new = _redact(text, options).encode()
     return bz2.compress(new) if data.startswith(b"BZh") else new
 
 
-def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
+def _write_cluster_state(session: Session, top: Path, options: ReportOptions) -> None:
     """Write the report's description and, if the cluster is running, its status, configuration and health."""
     from hashell.grammar.configuration import Configuration
     from hashell.status.crm_mon.facts import gather
@@ -209,7 +211,7 @@ def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
 
     # `crm history` recognizes a report directory by this file.
     (top / "description.txt").write_text(
-        f"Date: {stamp(time.time())}\nBy: hashell report\n"
+        f"Date: {format_local_time(time.time())}\nBy: hashell report\n"
         f"With: {', '.join(version_text().splitlines())}, Python {platform.python_version()}, "
         f"{platform.platform()}\n\nWhat happened, and what was expected:\n\n"
     )
@@ -221,12 +223,12 @@ def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
     except HashellError as error:
         (top / "status.txt").write_text(f"{error}\n")
         return
-    (top / "status.txt").write_text(masked(report, options.patterns))
-    configuration = without_secrets(Configuration(cib).show())
-    (top / "configuration.crm").write_text(masked(configuration, options.patterns) + "\n")
-    (top / "cib.xml").write_text(_masked(pretty(cib), options))
+    (top / "status.txt").write_text(redact_named_values(report, options.patterns))
+    configuration = redact_configuration(Configuration(cib).show())
+    (top / "configuration.crm").write_text(redact_named_values(configuration, options.patterns) + "\n")
+    (top / "cib.xml").write_text(_redact(pretty(cib), options))
     if "Q" not in options.flags:
-        (top / "health.txt").write_text(masked(_health(session), options.patterns))
+        (top / "health.txt").write_text(redact_named_values(_health(session), options.patterns))
 
 
 def _health(session: Session) -> str:
@@ -240,14 +242,14 @@ def _health(session: Session) -> str:
         return f"{error}\n"
 
 
-def _crashes(top: Path, options: ReportOptions) -> None:
+def _copy_crash_files(top: Path, options: ReportOptions) -> None:
     """Add the user's crash files from the period, because internal error messages refer to them."""
     for path in cache_dir(os.environ).glob("crash/*.txt"):
         if options.start <= path.stat().st_mtime <= options.end:
-            (top / path.name).write_text(masked(path.read_text(errors="replace"), options.patterns))
+            (top / path.name).write_text(redact_named_values(path.read_text(errors="replace"), options.patterns))
 
 
-def _write_gaps(top: Path, answers: list[Answer]) -> None:
+def _write_gaps(top: Path, answers: list[FetchResult]) -> None:
     """Write missing.txt, which lists the data that could not be collected and why."""
     lines = [f"{a.node}: {a.problem}" for a in answers if a.problem]
     lines += [f"{a.node}: {path}: {reason}" for a in answers for path, reason in a.unreadable]

@@ -6,32 +6,32 @@ from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencereach import bared_by_edit
+from hashell.client.fencereach import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
-from hashell.model.secrets import HIDDEN, shown
-from hashell.shell.commands.freeing import change_if_agreed
-from hashell.shell.commands.leaving import agree_to_address, agree_to_change
+from hashell.model.secrets import HIDDEN, redact_pair_value
+from hashell.shell.commands.freeing import change_with_confirmation
+from hashell.shell.commands.leaving import confirm_outage, confirm_remote_address_change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 
-def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
+def apply_edit(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
     """Apply `edit` to the CIB, retrying on conflict, print its notes unless `quietly`, and return the new CIB.
 
     Raises HashellError on failure, or if the user declines a harmful end of maintenance mode.
     """
-    before, cib = change_if_agreed(session, edit)
+    before, cib = change_with_confirmation(session, edit)
     if not quietly:
-        session.tell(*cib.notes, *bared_by_edit(Cib(before), cib))
+        session.tell(*cib.notes, *fencing_gap_warnings_for_edit(Cib(before), cib))
     return cib
 
 
-def _members_follow(session: Session, name: str, attribute: str, value: str) -> bool:
+def _should_override_members(session: Session, name: str, attribute: str, value: str) -> bool:
     """Return whether to override members' conflicting settings, according to manage_children or a prompt.
 
     The default is no, because a member may have been stopped on purpose.
@@ -40,59 +40,59 @@ def _members_follow(session: Session, name: str, attribute: str, value: str) -> 
     if wanted != "ask":
         return wanted == "always"
     cib = session.cib()
-    against = [e.get("id", "") for e in roles.contradicting(cib, name, attribute, value)]
+    against = [e.get("id", "") for e in roles.find_overriding_members(cib, name, attribute, value)]
     return not against or session.ask(f"{', '.join(against)}: conflicting setting. Override it with that of {name}")
 
 
 def _set_target_role(session: Session, names: list[str], role: str) -> None:
-    follow = {name: _members_follow(session, name, "target-role", role) for name in names}
+    follow = {name: _should_override_members(session, name, "target-role", role) for name in names}
 
     def work(cib: Cib) -> None:
         for name in names:
             roles.set_target_role(cib, name, role, follow=follow[name])
 
-    change(session, work)
+    apply_edit(session, work)
     session.goals += [Goal(name, State.STOPPED if role == "Stopped" else State.STARTED) for name in names]
 
 
 def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
     """Set a resource's meta attributes in one change, overriding those of its members if the user agrees."""
-    follow = {attribute: _members_follow(session, name, attribute, value) for attribute, value in meta.items()}
+    follow = {attribute: _should_override_members(session, name, attribute, value) for attribute, value in meta.items()}
 
     def work(cib: Cib) -> None:
         for attribute, value in meta.items():
             roles.set_meta(cib, name, attribute, value, follow=follow[attribute])
 
-    return change(session, work)
+    return apply_edit(session, work)
 
 
-def untagged(session: Session, words: list[str]) -> list[str]:
+def expand_tags(session: Session, words: list[str]) -> list[str]:
     """Return the resource names with each tag replaced by its resources."""
-    return session.cib().untagged(words)
+    return session.cib().expand_tags(words)
 
 
 def start(session: Session, words: list[str]) -> None:
-    _set_target_role(session, untagged(session, words), "Started")
+    _set_target_role(session, expand_tags(session, words), "Started")
 
 
 def stop(session: Session, words: list[str]) -> None:
-    _set_target_role(session, untagged(session, words), "Stopped")
+    _set_target_role(session, expand_tags(session, words), "Stopped")
 
 
 def promote(session: Session, words: list[str]) -> None:
-    change(session, lambda cib: roles.set_promotion(cib, words[0], "Promoted"))
+    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Promoted"))
     session.goals.append(Goal(words[0], State.PROMOTED))
 
 
 def demote(session: Session, words: list[str]) -> None:
-    change(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
+    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
     session.goals.append(Goal(words[0], State.UNPROMOTED))
 
 
 def manage(session: Session, words: list[str]) -> None:
     """Let the cluster manage resources, which ends their maintenance as well."""
     name, meta = words[0], {"is-managed": "true"}
-    if roles.contradicting(session.cib(), name, "maintenance", "false", itself=True):
+    if roles.find_overriding_members(session.cib(), name, "maintenance", "false", itself=True):
         meta["maintenance"] = "false"
     cib = set_meta(session, name, meta)
     if "maintenance" in meta:
@@ -122,27 +122,27 @@ def maintenance(session: Session, words: list[str]) -> None:
     session.note(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
 
 
-def where(session: Session, name: str) -> list[str]:
+def active_nodes(session: Session, name: str) -> list[str]:
     """Return the nodes on which a resource or one of its instances is active."""
     return list(session.board().places(name))
 
 
 def clear(session: Session, words: list[str]) -> None:
     node = words[1] if len(words) > 1 else ""
-    change(session, lambda cib: placement.clear(cib, words[0], node))
+    apply_edit(session, lambda cib: placement.clear(cib, words[0], node))
 
 
 def trace(session: Session, words: list[str]) -> None:
     folder = words[-1] if "/" in words[-1] and len(words) > 1 else ""
     operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
-    change(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
+    apply_edit(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
     if operation in ("start", "stop"):
         session.note(f"the next {operation} is traced: `resource restart {words[0]}` triggers one")
 
 
 def untrace(session: Session, words: list[str]) -> None:
     operation, interval = (*words[1:], "", "")[:2]
-    change(session, lambda cib: tracing.untrace(cib, words[0], operation, interval))
+    apply_edit(session, lambda cib: tracing.untrace(cib, words[0], operation, interval))
 
 
 # -- cleanup and refresh -----------------------------------------------------------------------------------------
@@ -207,11 +207,11 @@ def locate(session: Session, words: list[str]) -> None:
 
 
 def constraints(session: Session, words: list[str]) -> None:
-    from hashell.grammar.selection import related
+    from hashell.grammar.selection import find_related_objects
 
     space = session.workspace
     space.config.get(words[0])
-    found = [e for e in related(space.config, words[0]) if e.tag.startswith("rsc_")]
+    found = [e for e in find_related_objects(space.config, words[0]) if e.tag.startswith("rsc_")]
     session.out(space.config.show(found) if found else f"no constraints on {words[0]}")
 
 
@@ -280,17 +280,17 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
             values.set_parameter(cib, name, attribute, words[3], tag=tag)
 
         if tag == "utilization":  # a resource that fits on no node stops, which the user may not expect
-            agree_to_change(session, work)
+            confirm_outage(session, work)
         elif attribute in ADDRESS:
-            agree_to_address(session, work)
-        cib = change(session, work)
+            confirm_remote_address_change(session, work)
+        cib = apply_edit(session, work)
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
         pair = values.find_pair(cib.resource(name), tag, attribute)
         holder = pair.getparent() if pair is not None else None
         if pair is not None and holder is not None:
             obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
-            value = HIDDEN if obscured else shown(pair)
+            value = HIDDEN if obscured else redact_pair_value(pair)
             session.out(
                 f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={value}"
             )
@@ -302,7 +302,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
             return
         session.output.print_value(pair.get("value", ""))
     elif verb == "delete" and len(words) == 3:
-        change(session, lambda c: values.delete_parameter(c, name, attribute, tag=tag))
+        apply_edit(session, lambda c: values.delete_parameter(c, name, attribute, tag=tag))
         session.out(f"Deleted '{name}' option: name={attribute}")
     else:
         raise HashellError(

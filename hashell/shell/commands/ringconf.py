@@ -9,15 +9,15 @@ from pathlib import Path
 from hashell.authoring.inputfiles import read_source_bytes
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts
-from hashell.deploy.plan import Plan, carry_out
+from hashell.deploy.plan import Plan, execute_plan
 from hashell.deploy.ring import conffile
-from hashell.deploy.ring.check import doubts
+from hashell.deploy.ring.check import conf_warnings
 from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.inputlimits import MAX_TEXT_BYTES
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.corosync import own_host
-from hashell.shell.commands.hostfiles import compare
+from hashell.shell.commands.hostfiles import print_differences
 from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -29,16 +29,16 @@ from hashell.status.history.records import logs_of
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 
 
-def change(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
+def change_conf(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     """Validate and apply an edit to the local corosync.conf, or to that of all embedded nodes. Raises HashellError."""
-    carry_out_shown(session, conffile.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work))
+    show_and_apply(session, conffile.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work))
 
 
-def carry_out_shown(session: Session, plan: Plan) -> None:
+def show_and_apply(session: Session, plan: Plan) -> None:
     """Print the diff of a planned corosync.conf change, then apply it."""
     for line in plan.difference:
         session.out(line)
-    carry_out(plan, session.tell)
+    execute_plan(plan, session.tell)
 
 
 def set_(session: Session, words: list[str]) -> None:
@@ -60,9 +60,9 @@ def set_(session: Session, words: list[str]) -> None:
     def work(text: CorosyncEditor) -> None:
         for path, value, index in wanted:
             text.set(path, value, index)
-        text.settle_encryption([path for path, _, _ in wanted])
+        text.reconcile_encryption([path for path, _, _ in wanted])
 
-    change(session, work)
+    change_conf(session, work)
 
 
 def edit(session: Session, words: list[str]) -> None:
@@ -92,7 +92,7 @@ def edit(session: Session, words: list[str]) -> None:
             session.note("nothing was changed")
             return
         try:
-            conffile.usable(session.tell, all_hosts(session.environ()), own, current, before=before)
+            conffile.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
         except HashellError as error:
             if not session.terminal:
                 raise
@@ -100,10 +100,12 @@ def edit(session: Session, words: list[str]) -> None:
             if not session.ask("Edit or discard changes (yes to edit, no to discard)?"):
                 return
             continue
-        session.tell(*doubts(current, before))
+        session.tell(*conf_warnings(current, before))
         own.write(own.settings.corosync_conf, encode_text(current))
         session.connection.count_change()
-        session.note(f"written; `corosync push` copies it to the other nodes; {conffile.next_step(current, before)}")
+        session.note(
+            f"written; `corosync push` copies it to the other nodes; {conffile.activation_hint(current, before)}"
+        )
         return
 
 
@@ -111,13 +113,13 @@ def push(session: Session, words: list[str]) -> None:
     """Copy the local corosync.conf to the named nodes, by default to all others."""
     own = own_host(session)
     conffile.check_encoding(own, own.read(own.settings.corosync_conf))
-    text = _usable(session, own, own)
+    text = _read_valid_conf(session, own, own)
     others = [host for host in chosen_hosts(session.environ(), words) if host.name != own.name]
     before = others[0].conf() if others else text
-    carry_out(conffile.copying(text, own, others, force=session.options.force), session.tell)
+    execute_plan(conffile.plan_copy(text, own, others, force=session.options.force), session.tell)
     for host in others:
         session.note(f"corosync.conf copied to {host.name}")
-    session.note(conffile.next_step(text, before))
+    session.note(conffile.activation_hint(text, before))
 
 
 def pull(session: Session, words: list[str]) -> None:
@@ -126,15 +128,15 @@ def pull(session: Session, words: list[str]) -> None:
     other = chosen_hosts(session.environ(), words[:1])[0]
     if other.name == own.name:
         raise failed(f"{own.name} is this node", "name another one", reason="local-node-named")
-    text, before = _usable(session, own, other), own.conf()
-    carry_out(conffile.copying(text, other, [own], force=True), session.tell)
-    session.note(f"corosync.conf copied from {other.name}; {conffile.next_step(text, before)}")
+    text, before = _read_valid_conf(session, own, other), own.conf()
+    execute_plan(conffile.plan_copy(text, other, [own], force=True), session.tell)
+    session.note(f"corosync.conf copied from {other.name}; {conffile.activation_hint(text, before)}")
 
 
-def _usable(session: Session, own: Host, origin: Host) -> str:
+def _read_valid_conf(session: Session, own: Host, origin: Host) -> str:
     """Return the corosync.conf of `origin` after validating it. Raises HashellError."""
     where = f"{origin.name}: corosync.conf"
-    return conffile.usable(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
+    return conffile.validate_for_hosts(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
 
 
 def diff(session: Session, words: Arguments) -> None:
@@ -147,7 +149,7 @@ def diff(session: Session, words: Arguments) -> None:
     own = own_host(session)
     hosts = chosen_hosts(session.environ(), words)
     texts = {host.name: common(host) for host in hosts}
-    compare(session, "corosync.conf", texts, (own.name, common(own)), checksum=words.has("--checksum"))
+    print_differences(session, "corosync.conf", texts, (own.name, common(own)), checksum=words.has("--checksum"))
 
 
 def log(session: Session, words: list[str]) -> None:
@@ -179,7 +181,7 @@ def link_show(session: Session, words: list[str]) -> None:
             session.out("  " + " ".join(f"{k}={v}" for k, v in options.items()))
 
 
-def _pairs(words: list[str], usage: str) -> tuple[Mapping[str, str], Mapping[str, str]]:
+def _parse_link_arguments(words: list[str], usage: str) -> tuple[Mapping[str, str], Mapping[str, str]]:
     """Parse NODE=ADDRESS pairs before the word `options`, and NAME=VALUE pairs after it."""
     cut = words.index("options") if "options" in words else len(words)
     for word in words[:cut] + words[cut + 1 :]:
@@ -190,17 +192,17 @@ def _pairs(words: list[str], usage: str) -> tuple[Mapping[str, str], Mapping[str
 
 def _change_links(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     hosts, own = all_hosts(session.environ()), own_host(session)
-    carry_out_shown(session, conffile.plan_links(session.tell, SessionCluster(session), hosts, own, work))
+    show_and_apply(session, conffile.plan_links(session.tell, SessionCluster(session), hosts, own, work))
 
 
 def link_add(session: Session, words: list[str]) -> None:
-    addresses, options = _pairs(words, "add NODE=ADDRESS… [options NAME=VALUE…]")
+    addresses, options = _parse_link_arguments(words, "add NODE=ADDRESS… [options NAME=VALUE…]")
     _change_links(session, lambda text: session.note(f"link {text.add_link(addresses, options)}"))
 
 
 def link_update(session: Session, words: list[str]) -> None:
     number = _number(words[0])
-    addresses, options = _pairs(words[1:], "update LINK [NODE=ADDRESS…] [options NAME=[VALUE]…]")
+    addresses, options = _parse_link_arguments(words[1:], "update LINK [NODE=ADDRESS…] [options NAME=[VALUE]…]")
     _change_links(session, lambda text: text.update_link(number, addresses, options))
 
 

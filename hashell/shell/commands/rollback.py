@@ -8,13 +8,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.client.login import person
-from hashell.client.undo.change import Change, put_back
-from hashell.model.dates import stamp
+from hashell.client.login import describe_user
+from hashell.client.undo.change import Change, revert_changes
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.configure import diff
-from hashell.shell.commands.freeing import agree_to_commit
+from hashell.shell.commands.freeing import confirm_commit
 from hashell.shell.consequences import show_plan
 from hashell.shell.diagnostics import WrongArguments
 
@@ -35,7 +35,7 @@ def rollback(session: Session, words: Arguments) -> None:
                 problem=f"'{numbers[-1]}' is neither a number nor 'list'",
             )
         )
-    changes = recorded(session)
+    changes = read_recorded_changes(session)
     if numbers == ["list"]:
         _list(session, changes)
         return
@@ -56,10 +56,10 @@ def rollback(session: Session, words: Arguments) -> None:
             "`commit` or `refresh` first; `undo` reverts them one by one",
             reason="uncommitted-changes",
         )
-    _take_back(session, changes[:count], plan_only=words.has("--plan") or "plan" in words, force="force" in words)
+    _revert(session, changes[:count], plan_only=words.has("--plan") or "plan" in words, force="force" in words)
 
 
-def recorded(session: Session) -> list[Change]:
+def read_recorded_changes(session: Session) -> list[Change]:
     """Return this user's recorded changes to the configuration, newest first. Raises HashellError."""
     cluster = session.cluster()
     try:
@@ -68,29 +68,29 @@ def recorded(session: Session) -> list[Change]:
         raise failed(f"cannot read {cluster.record.path}: {error.strerror}", reason="cannot-read") from None
 
 
-def line_of(change: Change) -> str:
+def describe_change(change: Change) -> str:
     """Describe a change in one line: `2026-03-01 14:05:12 resource stop web: web target-role=Stopped`."""
-    return f"{stamp(change.when)}  {change.command or 'a change'}: {change.words()}"
+    return f"{format_local_time(change.when)}  {change.command or 'a change'}: {change.words()}"
 
 
-def _line(change: Change) -> str:
+def _describe_with_author(change: Change) -> str:
     """Describe a change in one line, with its author if that is another person."""
-    stranger = change.stranger(person())
-    return f"{line_of(change)} (by {stranger})" if stranger else line_of(change)
+    stranger = change.other_author(describe_user())
+    return f"{describe_change(change)} (by {stranger})" if stranger else describe_change(change)
 
 
 def _list(session: Session, changes: list[Change]) -> None:
     for number, change in enumerate(changes, 1):
-        session.out(f"{number:>3}  {_line(change)}")
+        session.out(f"{number:>3}  {_describe_with_author(change)}")
     session.note("`rollback N` reverts changes 1 to N" if changes else "nothing was changed yet")
 
 
-def _take_back(session: Session, changes: list[Change], *, plan_only: bool, force: bool) -> None:
+def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: bool) -> None:
     space = session.workspace
     space.reload()  # others may have changed it since the level was entered
-    before = put_back(changes, space.config.root)
+    before = revert_changes(changes, space.config.root)
     for change in changes:
-        session.out(f"rolling back: {_line(change)}")
+        session.out(f"rolling back: {_describe_with_author(change)}")
     for failure in changes[-1].failed:
         session.tell(Warned(message=f"the earlier configuration had a failure: {failure}"))
     if changes[0].takes_back:
@@ -112,7 +112,7 @@ def _take_back(session: Session, changes: list[Change], *, plan_only: bool, forc
         if not session.ask("Do you want to commit this?", default=True):
             session.note("nothing was done")
             return
-        agree_to_commit(session)
+        confirm_commit(session)
         session.cluster().takes_back = tuple(change.ident for change in changes)
         committed = space.commit(force=force, known=known)
     except HashellError as error:

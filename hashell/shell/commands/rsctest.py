@@ -33,7 +33,7 @@ def rsctest(session: Session, words: list[str]) -> ExitCode:
         raise failed("no primitive named", "rsctest RESOURCE… [NODE…]", reason="missing-argument")
     _refuse_running(session, primitives)
     code = ExitCode.OK
-    for name, registry in _places(session, nodes):
+    for name, registry in _test_targets(session, nodes):
         session.out(f"testing on {name}:")
         if not _test_node(session, registry, primitives):
             code = ExitCode.ERROR
@@ -53,7 +53,7 @@ def _refuse_running(session: Session, primitives: list[Element]) -> None:
             )
 
 
-def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry]]:
+def _test_targets(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry]]:
     """Return (name, agent registry) for this host or the named embedded nodes. Raises HashellError for other hosts."""
     source = session.cluster().source
     here = source.settings if isinstance(source, LiveSource) else NodeSettings()
@@ -94,18 +94,18 @@ def _test_node(session: Session, registry: AgentRegistry, primitives: list[Eleme
                 good = False
                 break
             if probe.rc != _STOPPED:
-                good = _say(session, element, "probe", probe, (_STOPPED,))
+                good = _report_result(session, element, "probe", probe, (_STOPPED,))
                 break
             begun.append(element)
             for action, right in _steps(element, config.top_of(element)):
-                good = _say(session, element, action, _run(session, registry, element, action), right)
+                good = _report_result(session, element, action, _run(session, registry, element, action), right)
                 if not good:
                     break
             if not good:
                 break
     finally:
         for element in reversed(begun):
-            good = _say(session, element, "stop", _run(session, registry, element, "stop"), (0,)) and good
+            good = _report_result(session, element, "stop", _run(session, registry, element, "stop"), (0,)) and good
     return good
 
 
@@ -113,7 +113,9 @@ def _run(session: Session, registry: AgentRegistry, element: Element, action: st
     return session.run(registry.run(build_local_job(element, action, _SECONDS)))
 
 
-def _say(session: Session, element: Element, action: str, result: OperationResult, right: tuple[int, ...]) -> bool:
+def _report_result(
+    session: Session, element: Element, action: str, result: OperationResult, right: tuple[int, ...]
+) -> bool:
     good = int(result.rc) in right
     reason = "" if good else f": {result.reason or result.output.strip() or 'no reason given'}"
     session.out(f"  {element.get('id')} {action}: {'ok' if good else f'FAILED, rc={int(result.rc)}'}{reason}")

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.client.hosts import this_machine
+from hashell.client.hosts import local_hostname
 from hashell.grammar.apply import Mode
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
@@ -21,7 +21,7 @@ _SETTLE_SECONDS = 120.0
 
 
 class SessionCluster:
-    """Implements the `hashell.deploy.running.Running` protocol with a shell session."""
+    """Implements the `hashell.deploy.running.LocalCluster` protocol with a shell session."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -49,7 +49,7 @@ class SessionCluster:
             board = self._session.board()
         except HashellError:
             return False
-        return board.have_quorum and any(n.name == this_machine() and n.healthy for n in board.nodes)
+        return board.have_quorum and any(n.name == local_hostname() and n.healthy for n in board.nodes)
 
     def node_state(self, name: str) -> str:
         return next((node.state for node in self._session.board().nodes if node.name == name), "unknown")

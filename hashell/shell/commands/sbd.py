@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts
-from hashell.deploy.plan import carry_out
+from hashell.deploy.plan import execute_plan
 from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.sbd import applying, fencing, machine, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
@@ -53,14 +53,14 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
     return sorted(hosts, key=lambda host: not host.local)
 
 
-def _renew(session: Session, hosts: Sequence[Host], wanted: Setup, *, crashdump: bool | None = None) -> ExitCode:
-    plan = applying.plan(SessionCluster(session), hosts, agreed(session, wanted), crashdump=crashdump)
-    code = carry_out(plan, session.tell)
+def _apply_setup(session: Session, hosts: Sequence[Host], wanted: Setup, *, crashdump: bool | None = None) -> ExitCode:
+    plan = applying.plan(SessionCluster(session), hosts, confirm_overwrite(session, wanted), crashdump=crashdump)
+    code = execute_plan(plan, session.tell)
     warn_of_unsafe_timing(session)
     return code
 
 
-def agreed(session: Session, wanted: Setup) -> Setup:
+def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
     """Return the setup once the user has confirmed overwriting any disks with data. Raises HashellError otherwise.
 
     -F confirms, but -y does not, because scripts always pass it.
@@ -81,7 +81,9 @@ def add(session: Session, devices: Sequence[str], watchdog: str = "") -> ExitCod
     """Enable SBD on a running cluster, or replace its disks, for `cluster init sbd -s DEVICE`."""
     hosts = _hosts(session)
     force = session.options.force
-    return _renew(session, hosts, setup.new_of_running(session.tell, hosts, devices, watchdog, force=force))
+    return _apply_setup(
+        session, hosts, setup.new_setup_for_running_cluster(session.tell, hosts, devices, watchdog, force=force)
+    )
 
 
 # -- status ------------------------------------------------------------------------------------------------------
@@ -90,7 +92,7 @@ def add(session: Session, devices: Sequence[str], watchdog: str = "") -> ExitCod
 def status(session: Session, words: list[str]) -> ExitCode:
     """Print the SBD service, watchdog and disk status of each node, and any problems."""
     hosts = _hosts(session, all_reached=False)
-    found = state.look(hosts, setup.settings_of(hosts), session.run(session.cluster().cib()))
+    found = state.collect_status(hosts, setup.require_settings(hosts), session.run(session.cluster().cib()))
     session.out("# Type of SBD:\nDisk-based SBD configured\n\n# Status of sbd.service:")
     answer = {True: "YES", False: "NO"}
     rows = [(node.name, answer[node.active], answer[node.enabled], node.since or "N/A") for node in found.nodes]
@@ -125,8 +127,8 @@ def configure(session: Session, words: list[str]) -> ExitCode:
         return _show(session, words[1:])
     values = _assignments(words)
     hosts = _hosts(session)
-    wanted = setup.with_values(session.tell, hosts, setup.present(hosts), values, force=session.options.force)
-    return _renew(session, hosts, wanted, crashdump=True if CRASHDUMP in values else None)
+    wanted = setup.with_values(session.tell, hosts, setup.current_setup(hosts), values, force=session.options.force)
+    return _apply_setup(session, hosts, wanted, crashdump=True if CRASHDUMP in values else None)
 
 
 def _assignments(words: Sequence[str]) -> dict[str, str]:
@@ -150,7 +152,7 @@ def _show(session: Session, words: Sequence[str]) -> ExitCode:
             WrongArguments(command="sbd.configure", usage=_USAGE, problem=f"'{words[-1]}' cannot be shown")
         )
     hosts = _hosts(session, all_reached=False)
-    settings = setup.settings_of(hosts)
+    settings = setup.require_settings(hosts)
     session.tell(*check_lines(str(settings), f"{hosts[0].name}: sbd settings", refuse=False))
     for part in words or _SHOWN:
         session.note(f"sbd configure show {part}")
@@ -189,19 +191,21 @@ def device(session: Session, words: list[str]) -> ExitCode:
             )
         )
     hosts = _hosts(session)
-    old = setup.present(hosts)
+    old = setup.current_setup(hosts)
     if verb == "add":
-        return _renew(session, hosts, setup.with_disks(session.tell, hosts, old, named))
-    return _renew(session, hosts, setup.without_disks(session.tell, old, named))
+        return _apply_setup(session, hosts, setup.with_disks(session.tell, hosts, old, named))
+    return _apply_setup(session, hosts, setup.without_disks(session.tell, old, named))
 
 
 def purge(session: Session, words: list[str]) -> ExitCode:
     """Remove SBD from the cluster or, with `crashdump`, only disable crash dumps on fencing."""
     hosts = _hosts(session)
     if words == ["crashdump"]:
-        return _renew(session, hosts, setup.without_crashdump(setup.present(hosts)), crashdump=False)
+        return _apply_setup(session, hosts, setup.without_crashdump(setup.current_setup(hosts)), crashdump=False)
     if words:
         raise HashellError(
             WrongArguments(command="sbd.purge", usage="purge [crashdump]", problem=f"unexpected argument '{words[0]}'")
         )
-    return carry_out(applying.plan_end(SessionCluster(session), hosts, setup.settings_of(hosts).devices), session.tell)
+    return execute_plan(
+        applying.plan_purge(SessionCluster(session), hosts, setup.require_settings(hosts).devices), session.tell
+    )

@@ -9,24 +9,24 @@ from hashell.grammar.apply import Mode
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.values import is_true
-from hashell.shell.commands.freeing import agree_to_commit
+from hashell.shell.commands.freeing import confirm_commit
 from hashell.shell.consequences import show_plan
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.output import table
+from hashell.shell.output import format_table
 from hashell.shell.session import Session
 
 
 def list_(session: Session, words: list[str]) -> None:
     names_only = "names" in words
     rows = [(name, "" if names_only else load_wizard(name).summary) for name in wizard_names()]
-    for line in table(rows, 22, margin=""):
+    for line in format_table(rows, 22, margin=""):
         session.out(line)
 
 
 def show(session: Session, words: list[str]) -> None:
     wizard = load_wizard(words[0])
     session.out(f"{wizard.name}: {wizard.summary}\n\n{wizard.about}\n")
-    for line in table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
+    for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
         session.out(line)
     needed = " ".join(f"{p.name}=…" for p in wizard.parameters if p.required)
     session.out(f"\nscript run {wizard.name} {needed}".rstrip())
@@ -38,7 +38,7 @@ def _remark(parameter: WizardParameter) -> str:
     return f" (default {parameter.default})" if parameter.default else ""
 
 
-def pairs(words: list[str], usage: str) -> dict[str, str]:
+def parse_assignments(words: list[str], usage: str) -> dict[str, str]:
     """Parse `name=value` arguments into a dictionary. Raises HashellError."""
     found = {}
     for word in words:
@@ -59,7 +59,7 @@ def run(session: Session, words: list[str]) -> ExitCode:
 
 
 # Parameters that tell crmsh's scripts how to reach the nodes. Wizards ignore them, because they only change the CIB.
-_ABOUT_NODES = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
+_IGNORED_PARAMETERS = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
 
 
 def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
@@ -70,8 +70,8 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
             reason="uncommitted-changes",
         )
     wizard = load_wizard(words[0])
-    given = pairs(words[1:], "run SCRIPT NAME=VALUE…")
-    for name in [name for name in given if name in _ABOUT_NODES and not wizard.has(name)]:
+    given = parse_assignments(words[1:], "run SCRIPT NAME=VALUE…")
+    for name in [name for name in given if name in _IGNORED_PARAMETERS and not wizard.has(name)]:
         del given[name]
     if not wizard.has("install") and is_true(given.pop("install", None)):
         session.tell(Warned(message=f"{wizard.name} installs no packages", hint="install them on every node"))
@@ -116,6 +116,6 @@ def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: 
     if not session.ask("Do you want to commit this?", default=True):
         session.note("not committed")
         return ExitCode.OK
-    agree_to_commit(session)
+    confirm_commit(session)
     space.commit()
     return ExitCode.OK

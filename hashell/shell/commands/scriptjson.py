@@ -33,18 +33,18 @@ def _answer(session: Session, request: str) -> ExitCode:
         raise failed(f"the request is not a JSON array: {error}", _USAGE, reason="invalid-request") from None
     if verb == "list" and not rest:
         for name in wizard_names():
-            _line(session, _head(load_wizard(name)))
+            _print_json(session, _head(load_wizard(name)))
     elif verb == "show" and len(rest) == 1 and isinstance(rest[0], str):
-        _line(session, _described(load_wizard(rest[0])))
+        _print_json(session, _describe_wizard(load_wizard(rest[0])))
     elif verb in ("verify", "run") and len(rest) == 2 and isinstance(rest[0], str) and isinstance(rest[1], dict):
-        return _made(session, verb, rest[0], _flat(rest[1]))
+        return _run_wizard(session, verb, rest[0], _flatten(rest[1]))
     else:
         raise failed(f"{request} is not a valid request", _USAGE, reason="invalid-request")
-    _line(session, "end")
+    _print_json(session, "end")
     return ExitCode.OK
 
 
-def _line(session: Session, value: object) -> None:
+def _print_json(session: Session, value: object) -> None:
     session.out(json.dumps(value))
 
 
@@ -52,7 +52,7 @@ def _head(wizard: Wizard) -> dict[str, str]:
     return {"name": wizard.name, "shortdesc": wizard.summary, "category": "wizard"}
 
 
-def _described(wizard: Wizard) -> dict[str, Any]:
+def _describe_wizard(wizard: Wizard) -> dict[str, Any]:
     parameters = [
         {
             "name": p.name,
@@ -78,30 +78,30 @@ def _described(wizard: Wizard) -> dict[str, Any]:
     return {**_head(wizard), "longdesc": wizard.about, "steps": [step]}
 
 
-def _flat(values: dict[str, Any], before: str = "") -> dict[str, str]:
+def _flatten(values: dict[str, Any], before: str = "") -> dict[str, str]:
     """Flatten nested values to command-line parameter names such as `virtual-ip:ip`."""
     found: dict[str, str] = {}
     for name, value in values.items():
         if isinstance(value, dict):
-            found.update(_flat(value, f"{before}{name}:"))
+            found.update(_flatten(value, f"{before}{name}:"))
         else:
             found[before + name] = str(value).lower() if isinstance(value, bool) else str(value)
     return found
 
 
-def _made(session: Session, verb: str, name: str, values: dict[str, str]) -> ExitCode:
+def _run_wizard(session: Session, verb: str, name: str, values: dict[str, str]) -> ExitCode:
     wizard = load_wizard(name)
     about = {"shortdesc": wizard.summary}
     if verb == "verify":
-        _line(session, {**about, "longdesc": wizard.about, "text": wizard.generate(values), "nodes": ""})
-        _line(session, "end")
+        _print_json(session, {**about, "longdesc": wizard.about, "text": wizard.generate(values), "nodes": ""})
+        _print_json(session, "end")
         return ExitCode.OK
     words = [name, *(f"{key}={value}" for key, value in values.items())]
     try:
-        code, lines = session.output.collected(lambda: script.run(session, words))
-        _line(session, {**about, "rc": int(code), "output": "\n".join(lines)})
+        code, lines = session.output.capture(lambda: script.run(session, words))
+        _print_json(session, {**about, "rc": int(code), "output": "\n".join(lines)})
     except HashellError as error:
         code = error.exit_code
-        _line(session, {**about, "rc": int(code), "error": "; ".join(d.text() for d in error.diagnostics)})
-    _line(session, "end")
+        _print_json(session, {**about, "rc": int(code), "error": "; ".join(d.text() for d in error.diagnostics)})
+    _print_json(session, "end")
     return code

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.shell.commands.history import of_cluster, records, tell_forgotten
+from hashell.shell.commands.history import fetch_live_records, note_session_only, session_records
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
 from hashell.status.history.liverecords import LiveRecords
@@ -21,7 +21,7 @@ from hashell.status.history.records import Records, stored_records
 _NAME = re.compile(r"[A-Za-z0-9_][\w.-]*\Z")
 
 
-def folder() -> Path:
+def sessions_directory() -> Path:
     """Return the directory of saved history sessions, inside the user's configuration directory."""
     return preferences_file().parent / "history"
 
@@ -29,9 +29,9 @@ def folder() -> Path:
 def _path(name: str, *, there: bool = True) -> Path:
     if not _NAME.match(name):
         raise failed(f"invalid session name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
-    path = folder() / name
+    path = sessions_directory() / name
     if there and not (path / "session.json").is_file():
-        known = names()
+        known = session_names()
         raise failed(
             f"there is no session {name}",
             f"available: {' '.join(known)}" if known else "session save NAME",
@@ -40,32 +40,32 @@ def _path(name: str, *, there: bool = True) -> Path:
     return path
 
 
-def names() -> list[str]:
-    return sorted(p.parent.name for p in folder().glob("*/session.json"))
+def session_names() -> list[str]:
+    return sorted(p.parent.name for p in sessions_directory().glob("*/session.json"))
 
 
 def session(session_: Session, words: list[str]) -> None:
     """Save, load, update, delete, pack or list history sessions."""
     verb, name = (words[0] if words else ""), (words[1] if len(words) > 1 else "")
-    found = records(session_)
+    found = session_records(session_)
     current = found.view
     if verb == "list":
-        for one in names():
+        for one in session_names():
             session_.out(one + (" (in use)" if one == current else ""))
     elif not verb:
         session_.out(current or "no session is in use")
     elif verb == "update":
-        _save(session_, found, current or _needed(name))
+        _save(session_, found, current or _require_name(name))
     elif verb == "save":
-        _save(session_, found, _needed(name))
+        _save(session_, found, _require_name(name))
     elif verb == "load":
-        session_.history = _load(_path(_needed(name)))
-        tell_forgotten(session_)
+        session_.history = _load(_path(_require_name(name)))
+        note_session_only(session_)
     elif verb == "delete":
-        shutil.rmtree(_path(_needed(name)))
+        shutil.rmtree(_path(_require_name(name)))
         session_.note(f"session {name} deleted")
     elif verb == "pack":
-        _pack(session_, _path(name or current or _needed("")))
+        _pack(session_, _path(name or current or _require_name("")))
     else:
         raise failed(
             f"unknown session command '{verb}'",
@@ -74,7 +74,7 @@ def session(session_: Session, words: list[str]) -> None:
         )
 
 
-def _needed(name: str) -> str:
+def _require_name(name: str) -> str:
     if not name:
         raise failed("missing session name", "`history session list` lists the sessions", reason="missing-argument")
     return name
@@ -153,11 +153,11 @@ def setnodes(session_: Session, words: list[str]) -> None:
     words = words[1:] if words[0] == "node" and words[1:] else words
     before = session_.history
     if before is None and not session_.options.history:
-        session_.history = of_cluster(session_, words)
+        session_.history = fetch_live_records(session_, words)
     elif isinstance(before, LiveRecords):
-        session_.history = now = of_cluster(session_, words)
+        session_.history = now = fetch_live_records(session_, words)
         now.start, now.end, now.exclude, now.detail = before.start, before.end, before.exclude, before.detail
-    found = records(session_)
+    found = session_records(session_)
     for word in words:
         if word not in found.nodes() and not isinstance(found, LiveRecords):
             raise failed(
@@ -171,8 +171,8 @@ def detail(session_: Session, words: list[str]) -> None:
     """Set the log detail: 0 omits routine messages, 1 shows every line."""
     if words[0] not in ("0", "1"):
         raise failed(f"'{words[0]}' is not a level of detail", "0 or 1", reason="invalid-value")
-    records(session_).detail = int(words[0])
-    tell_forgotten(session_)
+    session_records(session_).detail = int(words[0])
+    note_session_only(session_)
 
 
 def wdiff(session_: Session, words: list[str]) -> None:
@@ -187,10 +187,10 @@ def wdiff(session_: Session, words: list[str]) -> None:
         old, new = before[a:b], after[c:d]
         for index in range(max(len(old), len(new))):
             left, right = ("".join(x[index : index + 1]) for x in (old, new))
-            session_.out(words_changed(left, right))
+            session_.out(diff_words(left, right))
 
 
-def words_changed(before: str, after: str) -> str:
+def diff_words(before: str, after: str) -> str:
     """Return the word diff of two lines, marking [-removed-] and {+added+} words."""
     old, new = re.findall(r"\s+|\S+", before), re.findall(r"\s+|\S+", after)
     out = []

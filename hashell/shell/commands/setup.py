@@ -6,25 +6,25 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.hosts import Host, all_hosts, chosen_hosts, this_host, this_machine
+from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
 from hashell.deploy import creating, joining, removing, stages
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import releases
-from hashell.deploy.node import runs
+from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
-from hashell.deploy.plan import carry_out
+from hashell.deploy.plan import execute_plan
 from hashell.deploy.ring import conffile, quorumdevice
 from hashell.deploy.sbd import setup as sbdsetup
-from hashell.grammar.edit.nodetraces import only_about
+from hashell.grammar.edit.nodetraces import find_exclusive_references
 from hashell.grammar.fencingrace import RACE
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands import cluster, corosync, ringconf, sbd
-from hashell.shell.commands.leaving import also_lost
+from hashell.shell.commands.leaving import describe_outage
 from hashell.shell.commands.running import SessionCluster
-from hashell.shell.commands.setupoptions import parse_options, wrong
+from hashell.shell.commands.setupoptions import parse_options, setup_usage_error
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.status.ring.services import node_lists_of
@@ -44,14 +44,14 @@ def init(session: Session, words: Arguments) -> ExitCode:
     """Create a cluster from this host and the hosts given with -N."""
     if words.has("--embedded") or words.has("--remotes"):
         if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
-            raise wrong("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
+            raise setup_usage_error("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
         return cluster.start(session, words)
     options = _options(session, words, "init")
-    cluster.for_members(session, "cluster remove-remote NODE")
+    cluster.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if options.stage not in ("", "corosync"):
-        return _stage_of_init(session, options)
+        return _run_init_stage(session, options)
     path = NodeSettings().corosync_conf
-    old = creating.former_cluster()
+    old = creating.read_existing_cluster()
     if old is not None and not (
         options.yes or session.ask(f"{path} exists: create a new cluster and keep a backup of the old file")
     ):
@@ -60,24 +60,26 @@ def init(session: Session, words: Arguments) -> ExitCode:
             "`cluster init -y` creates a new cluster and keeps the old file; `cluster start` starts the existing one",
             reason="already-in-cluster",
         )
-    if old is not None and creating.is_made(old, options):
-        return _again(session, options)
+    if old is not None and creating.is_already_created(old, options):
+        return _resume_existing(session, options)
     creating.check_stopped(old)
-    running, others = SessionCluster(session), creating.others(session.tell, options)
+    running, others = SessionCluster(session), creating.prepare_other_hosts(session.tell, options)
     if options.install:
         packages.install_missing(session.tell, [this_host(), *others], "hashelld")
     text = creating.new_conf(session.tell, options, others)
     disks = _disks(session, options, [this_host(), *others]) if options.disks else None
     cluster.forget_changes(NodeSettings())
-    return carry_out(creating.plan(running, options, text, others, disks), session.tell)
+    return execute_plan(creating.plan(running, options, text, others, disks), session.tell)
 
 
 def _disks(session: Session, options: Options, hosts: list[Host]) -> sbdsetup.Setup:
     slow = bool(options.device)
-    return sbd.agreed(session, sbdsetup.new(session.tell, hosts, options.disks, options.watchdog, quorum_device=slow))
+    return sbd.confirm_overwrite(
+        session, sbdsetup.new_setup(session.tell, hosts, options.disks, options.watchdog, quorum_device=slow)
+    )
 
 
-def _again(session: Session, options: Options) -> ExitCode:
+def _resume_existing(session: Session, options: Options) -> ExitCode:
     settings = NodeSettings()
     session.note(
         f"cluster {options.cluster} already exists on this host and is left unchanged; to recreate it: cluster stop, "
@@ -85,12 +87,12 @@ def _again(session: Session, options: Options) -> ExitCode:
     )
     if options.stage:
         return ExitCode.OK
-    if not runs(settings):
+    if not is_cluster_running(settings):
         cluster.start(session, Arguments())
     return SessionCluster(session).settle()
 
 
-def _stage_of_init(session: Session, options: Options) -> ExitCode:
+def _run_init_stage(session: Session, options: Options) -> ExitCode:
     """Run one stage of `cluster init`, other than `corosync`, which `init` handles itself. Raises HashellError."""
     running = SessionCluster(session)
     if options.stage == "sbd":
@@ -99,18 +101,18 @@ def _stage_of_init(session: Session, options: Options) -> ExitCode:
         hosts = all_hosts(session.environ())
         return quorumdevice.add(session.tell, running, hosts, options.device, options.heuristics)
     if options.stage == "ssh":
-        return carry_out(stages.ssh_of_new(options), session.tell)
+        return execute_plan(stages.plan_init_ssh(options), session.tell)
     if options.stage == "cluster":
-        return carry_out(stages.first_start(running, options), session.tell)
+        return execute_plan(stages.plan_first_start(running, options), session.tell)
     if options.stage == "admin":
-        return carry_out(stages.address(running, options), session.tell)
-    return _stage_of_both(session, options)
+        return execute_plan(stages.plan_admin_ip(running, options), session.tell)
+    return _run_shared_stage(session, options)
 
 
-def _stage_of_both(session: Session, options: Options) -> ExitCode:
+def _run_shared_stage(session: Session, options: Options) -> ExitCode:
     """Run a stage that `init` and `join` share: firewalld or csync2."""
     if options.stage == "firewalld":
-        return carry_out(stages.firewall(), session.tell)
+        return execute_plan(stages.plan_firewall(), session.tell)
     session.note("csync2 is not needed: files are copied over ssh (corosync push, cluster copy)")
     return ExitCode.OK
 
@@ -121,52 +123,52 @@ def _stage_of_both(session: Session, options: Options) -> ExitCode:
 def join(session: Session, words: Arguments) -> ExitCode:
     """Add this host to the cluster of the node given with -c."""
     options = _options(session, words, "join")
-    cluster.for_members(session, "cluster remove-remote NODE")
+    cluster.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
-        raise wrong("join", "-c is missing: name a node of the cluster to join")
+        raise setup_usage_error("join", "-c is missing: name a node of the cluster to join")
     if options.stage in ("firewalld", "csync2"):
-        return _stage_of_both(session, options)
+        return _run_shared_stage(session, options)
     if options.stage in ("ssh", "ssh_merge"):
-        return carry_out(stages.ssh_of_joining(options, own_keys=options.stage == "ssh"), session.tell)
+        return execute_plan(stages.plan_join_ssh(options, own_keys=options.stage == "ssh"), session.tell)
     running = SessionCluster(session)
-    found = joining.look(session.tell, options)
+    found = joining.inspect_target(session.tell, options)
     if found.is_done(running):
-        if options.voter and this_machine() not in found.text.voters():
-            hint = f"`cluster remove {this_machine()}` on another node, then join it again"
+        if options.voter and local_hostname() not in found.text.voters():
+            hint = f"`cluster remove {local_hostname()}` on another node, then join it again"
             raise failed(
-                f"{this_machine()} is a full node of cluster {found.text.cluster}, not a voter",
+                f"{local_hostname()} is a full node of cluster {found.text.cluster}, not a voter",
                 hint,
                 reason="wrong-node-type",
             )
-        session.note(f"{this_machine()} is a node of cluster {found.text.cluster} already")
+        session.note(f"{local_hostname()} is a node of cluster {found.text.cluster} already")
         if found.voter and not options.voter:
             session.note(
-                f"it is a voter; to run resources: `cluster remove {this_machine()}` on another node, then join again"
+                f"it is a voter; to run resources: `cluster remove {local_hostname()}` on another node, then join again"
             )
         return ExitCode.OK if found.voter else joining.settle(session.tell, running)
     if not options.quiet:
         for line in joining.plan(running, options, found).lines():
             session.out(line)
-    session.confirm(f"Add {this_machine()} to cluster {found.text.cluster}", yes=options.yes)
+    session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)
     if options.install:
         packages.install_missing(session.tell, [this_host()], "hashelld")
     code = joining.join(session.tell, running, options, found)
     if options.install:  # root now has SSH access to all nodes
         packages.install_missing(session.tell, found.others, "hashell")
-    session.tell(*releases.apart(releases.look([found.contact, this_host()])))
+    session.tell(*releases.version_skew_warnings(releases.query_releases([found.contact, this_host()])))
     if not found.voter:
-        _tell_unfenced(session)
+        _warn_if_unfenceable(session)
     return code
 
 
-def _tell_unfenced(session: Session) -> None:
+def _warn_if_unfenceable(session: Session) -> None:
     """Warn if the existing fence devices do not cover this newly joined node."""
-    from hashell.client.fencedevices import device_like_others
+    from hashell.client.fencedevices import suggest_device_command
 
-    me = this_machine()
+    me = local_hostname()
     try:
         if any(node == me and not lack.device for node, lack in session.board().unfenced):
-            command = device_like_others(session.cib().root, me)
+            command = suggest_device_command(session.cib().root, me)
             message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
             session.tell(Warned(message=message, hint=f"`{command}`; see `help Fencing`"))
     except HashellError:
@@ -176,7 +178,7 @@ def _tell_unfenced(session: Session) -> None:
 def remove(session: Session, words: Arguments) -> ExitCode:
     """Permanently remove nodes or, with --qdevice, the quorum device."""
     names = list(dict.fromkeys(filter(None, [*words.values("--cluster-node"), *words])))
-    cluster.for_members(session, "cluster remove")
+    cluster.refuse_on_remote_node(session, "cluster remove")
     running = SessionCluster(session)
     if words.has("--qdevice") and not names:
         return quorumdevice.remove(session.tell, running, all_hosts(session.environ()))
@@ -185,22 +187,22 @@ def remove(session: Session, words: Arguments) -> ExitCode:
         raise HashellError(WrongArguments(command="cluster.remove", usage="remove [-y] [-F] NODE…", problem=problem))
     force = session.options.force or words.has("--force")
     hosts = all_hosts(session.environ())
-    begun = _half_removed(session, {*names} - {host.name for host in hosts})
+    begun = _find_partly_removed(session, {*names} - {host.name for host in hosts})
     listed = [name for name in names if name not in [host.name for host in begun]]
     gone = [*begun, *(chosen_hosts(session.environ(), listed) if listed else ())]
     hosts += begun
     removing.check(gone, hosts, force=force)
     if not force and not words.has("--yes"):
-        goes = f"{also_lost(session, names)}{_deleted_with(session, names)}"
+        goes = f"{describe_outage(session, names)}{_describe_deletions(session, names)}"
         session.confirm(f"This removes {', '.join(names)} from the cluster{goes}. Continue")
     removing.remove(session.tell, running, hosts, names, force=force)
     with suppress(HashellError):  # this host may be the one that was removed
-        if corosync.may_race(session):
+        if corosync.has_fence_race(session):
             session.tell(Warned(message=RACE[0], hint=RACE[1]))
     return ExitCode.OK
 
 
-def _half_removed(session: Session, names: Collection[str]) -> list[Host]:
+def _find_partly_removed(session: Session, names: Collection[str]) -> list[Host]:
     """Return the named hosts, already gone from corosync.conf, that the CIB or the running node list still has."""
     try:
         lists = session.run(node_lists_of(session.cluster().source)) if names else None
@@ -210,13 +212,13 @@ def _half_removed(session: Session, names: Collection[str]) -> list[Host]:
     return [Host(name, NodeSettings()) for name in names if name in known]
 
 
-def _deleted_with(session: Session, names: list[str]) -> str:
+def _describe_deletions(session: Session, names: list[str]) -> str:
     """Return a prompt clause that lists the objects to be deleted with the nodes, or "" if none are known."""
     try:
         cib = session.cib()
     except HashellError:
         return ""
-    found = [traced for name in names for traced in only_about(cib, name)]
+    found = [traced for name in names for traced in find_exclusive_references(cib, name)]
     return (
         (f", and deletes the objects that concern only {'it' if len(names) == 1 else 'them'}: {' '.join(found)}")
         if found
@@ -227,4 +229,4 @@ def _deleted_with(session: Session, names: list[str]) -> str:
 def rename(session: Session, words: list[str]) -> None:
     """Change the cluster name in corosync.conf and in the cluster-name property."""
     hosts, own = all_hosts(session.environ()), corosync.own_host(session)
-    ringconf.carry_out_shown(session, conffile.plan_name(session.tell, SessionCluster(session), hosts, own, words[0]))
+    ringconf.show_and_apply(session, conffile.plan_name(session.tell, SessionCluster(session), hosts, own, words[0]))

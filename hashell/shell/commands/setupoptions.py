@@ -50,7 +50,7 @@ _REFUSED = {
 }
 
 
-def wrong(command: str, problem: str) -> HashellError:
+def setup_usage_error(command: str, problem: str) -> HashellError:
     return HashellError(WrongArguments(command=f"cluster.{command}", usage=_USAGE[command], problem=problem))
 
 
@@ -69,14 +69,14 @@ def parse_options(words: Arguments, command: str) -> Options:
         voter=words.has("--voter"),
     )
     if len(words) > 1:
-        raise wrong(command, f"'{words[1]}' is not an option")
+        raise setup_usage_error(command, f"'{words[1]}' is not an option")
     for name, value in words.options:
         if name in _FIELDS:
-            options.give(_FIELDS[name], value)
+            options.set_option(_FIELDS[name], value)
         elif name in ("--use-ssh-agent", "--no-use-ssh-agent"):
             options.agent = name == "--use-ssh-agent"
     if options.transport not in ("", "udp", *TRANSPORTS):
-        raise wrong(command, f"unknown transport '{options.transport}'")
+        raise setup_usage_error(command, f"unknown transport '{options.transport}'")
     options.settle()
     return options
 

@@ -7,8 +7,8 @@ import time
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.client.tickets import VERBS, written_by
-from hashell.model.dates import stamp
+from hashell.client.tickets import VERBS, ticket_attributes
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import is_true
 from hashell.shell.diagnostics import WrongArguments
@@ -31,11 +31,11 @@ def ticket(session: Session, words: list[str]) -> None:
     cib = session.run(session.cluster().cib())
     state = next((t for t in cib.iterfind("status/tickets/ticket_state") if t.get("id") == name), None)
     if verb in ("show", "time"):
-        _look(session, verb, name, state)
+        _print_ticket(session, verb, name, state)
         return
     used = [c.get("id", "") for c in cib.iterfind("configuration/constraints/rsc_ticket") if c.get("ticket") == name]
     if state is None and not used and verb != "grant" and not session.options.force:
-        raise failed(f"there is no ticket {name}", _known(cib), reason="no-such-ticket")
+        raise failed(f"there is no ticket {name}", _ticket_hint(cib), reason="no-such-ticket")
     if verb == "delete":
         if state is not None and is_true(state.get("granted")) and not session.options.force:
             raise failed(
@@ -59,22 +59,22 @@ def ticket(session: Session, words: list[str]) -> None:
             "twice. Grant it here"
         )
     session.connection.approve_change()
-    session.run(session.cluster().set_ticket(name, written_by(verb, time.time())))
+    session.run(session.cluster().set_ticket(name, ticket_attributes(verb, time.time())))
     done = {"grant": "granted", "revoke": "revoked", "standby": "on standby", "activate": "active"}[verb]
     session.note(f"ticket {name} is {done}" + ("" if used else "; no rsc_ticket constraint uses it"))
 
 
-def _known(cib: etree._Element) -> str:
+def _ticket_hint(cib: etree._Element) -> str:
     names = {t.get("id", ""): None for t in cib.iterfind("status/tickets/ticket_state")}
     names |= {c.get("ticket", ""): None for c in cib.iterfind("configuration/constraints/rsc_ticket")}
     return f"tickets: {' '.join(names)}" if names else "configure rsc_ticket defines what depends on a ticket"
 
 
-def _look(session: Session, verb: str, name: str, state: etree._Element | None) -> None:
+def _print_ticket(session: Session, verb: str, name: str, state: etree._Element | None) -> None:
     if state is None:
         raise failed(f"ticket {name} was never granted here", f"site ticket grant {name}", reason="ticket-not-granted")
     when = state.get("last-granted", "")
-    shown = stamp(int(when)) if when.isdigit() else "never"
+    shown = format_local_time(int(when)) if when.isdigit() else "never"
     if verb == "time":
         session.out(shown)
         return

@@ -25,9 +25,9 @@ def define(session: Session, words: list[Word]) -> None:
         _monitor(session, head, rest)
         return
     if name == "property" and not rest:
-        from hashell.shell.commands.ra import property_names
+        from hashell.shell.commands.ra import print_property_names
 
-        property_names(session)
+        print_property_names(session)
         return
     if name in ("rsc_defaults", "op_defaults") and not rest:
         raise HashellError(

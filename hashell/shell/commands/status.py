@@ -29,7 +29,7 @@ _FORMS = ("xml", "json", "html")
 def status(session: Session, words: list[str]) -> None:
     """Print the cluster status in crm_mon's format, followed by any problems."""
     from hashell.client.source import find_source
-    from hashell.status.crm_mon.facts import facts_then, gather
+    from hashell.status.crm_mon.facts import gather, last_known_facts
     from hashell.status.crm_mon.report import full_report
 
     form, options = session.options.form, []
@@ -49,18 +49,18 @@ def status(session: Session, words: list[str]) -> None:
 
         known = last_known(find_source(session.environ()), error)
         if known is not None:
-            session.out(full_report(facts_then(known, display, request), form, session.directed))
+            session.out(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
         raise
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
         from hashell.status.ring.peers import inspect_absent_nodes
 
         membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
         facts.beside = replace(facts.beside, membership=membership)
-    session.out(full_report(facts, form, session.directed))
+    session.out(full_report(facts, form, session.adapt_hint))
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
-        from hashell.deploy.ring.former import removal_here
+        from hashell.deploy.ring.former import detect_local_removal
 
-        removed = removal_here(session.environ())
+        removed = detect_local_removal(session.environ())
         session.tell(*([removed] if removed is not None else []))
 
 
@@ -118,14 +118,14 @@ def _warn_of_absences(session: Session, names: list[str]) -> None:
 
 def why(session: Session, words: list[str]) -> None:
     """Explain a resource's placement from the scheduler's recorded reasons, or explain a node's state."""
-    from hashell.shell.lease import ring_lease
+    from hashell.shell.lease import read_lease_state
     from hashell.status.board.partial import is_partial
     from hashell.status.board.unfenced import STARTING
     from hashell.status.fencingreasons import ask_fencing_history
     from hashell.status.history.replay import replay_of
-    from hashell.status.ring.advice import IN_VAIN
-    from hashell.status.ring.services import shut_out_of, voters_of
-    from hashell.status.why import explain, written
+    from hashell.status.ring.advice import CANNOT_JOIN
+    from hashell.status.ring.services import read_excluded_nodes, voters_of
+    from hashell.status.why import explain, render_explanation
     from hashell.status.why.controller_waits import add_waits
     from hashell.status.why.ofnode import explain_node, explain_voter, is_node
 
@@ -133,9 +133,9 @@ def why(session: Session, words: list[str]) -> None:
     cib = session.run(session.cluster().cib())
     if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
-    for name in session.run(shut_out_of(session.cluster().source)) if not session.is_file else ():
+    for name in session.run(read_excluded_nodes(session.cluster().source)) if not session.is_file else ():
         session.tell(
-            Warned(message=IN_VAIN.format(name), hint="starting it will not help: `corosync status` shows the link")
+            Warned(message=CANNOT_JOIN.format(name), hint="starting it will not help: `corosync status` shows the link")
         )
     if not session.is_file:
         _warn_of_absences(session, names)
@@ -143,15 +143,15 @@ def why(session: Session, words: list[str]) -> None:
     if len(names) == 1 and is_node(cib, names[0]):
         records = None if session.is_file else replay_of(session.cluster().source).records
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)
-        session.out("\n".join(written(add_waits(explanation, cib, waits), form)))
+        session.out("\n".join(render_explanation(add_waits(explanation, cib, waits), form)))
         return
     if len(names) == 1 and not cib.xpath("configuration/resources//*[@id=$name]", name=names[0]):
         voters = session.run(voters_of(session.cluster().source))
         if names[0] in voters:
-            session.out("\n".join(written(explain_voter(names[0], here=voters[names[0]]), form)))
+            session.out("\n".join(render_explanation(explain_voter(names[0], here=voters[names[0]]), form)))
             return
     fencing = () if session.is_file else session.run(ask_fencing_history(session.cluster()))
-    for line in explain(cib, *names, form=form, lease=ring_lease(session), fencing=fencing, waits=waits):
+    for line in explain(cib, *names, form=form, lease=read_lease_state(session), fencing=fencing, waits=waits):
         session.out(line)
 
 

@@ -13,24 +13,24 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.apply import Mode
 from hashell.shell.commands.editing import editor_command
 from hashell.shell.commands.loading import apply_loaded
-from hashell.shell.commands.script import pairs
+from hashell.shell.commands.script import parse_assignments
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
 
 
-def template_folder() -> Path:
+def template_directory() -> Path:
     """Return the directory of saved templates, inside the user's configuration directory."""
     return preferences_file().parent / "templates"
 
 
 def saved_names() -> list[str]:
-    return sorted(path.stem for path in template_folder().glob("*.conf"))
+    return sorted(path.stem for path in template_directory().glob("*.conf"))
 
 
 def _path(name: str, *, there: bool = True) -> Path:
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
         raise failed(f"invalid template name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
-    path = template_folder() / f"{name}.conf"
+    path = template_directory() / f"{name}.conf"
     if there and not path.is_file():
         known = saved_names()
         raise failed(
@@ -52,7 +52,7 @@ def _write(path: Path, text: str) -> None:
 def new(session: Session, words: list[str]) -> None:
     """Create a template from one or more wizards. Its name defaults to the wizard's, numbered if that is taken."""
     cut = words.index("params") if "params" in words else len(words)
-    head, given = words[:cut], pairs(words[cut + 1 :], "new [NAME] SCRIPT… [params NAME=VALUE…]")
+    head, given = words[:cut], parse_assignments(words[cut + 1 :], "new [NAME] SCRIPT… [params NAME=VALUE…]")
     alone = len(head) == 1 and is_wizard(head[0])
     name, scripts = (_free_name(head[0]), head) if alone else ("".join(head[:1]), head[1:])
     if not scripts:
@@ -103,7 +103,7 @@ def list_(session: Session, words: list[str]) -> None:
         session.out("templates: " + (" ".join(saved_names()) or "none"))
 
 
-def _chosen(session: Session, words: list[str]) -> str:
+def _selected_name(session: Session, words: list[str]) -> str:
     """Return the named template, or else the current one. Raises HashellError if there is neither."""
     name = words[0] if words else session.template
     if not name:
@@ -128,7 +128,7 @@ def generate(name: str) -> str:
 
 
 def show(session: Session, words: list[str]) -> None:
-    session.out(generate(_chosen(session, words)).rstrip("\n"))
+    session.out(generate(_selected_name(session, words)).rstrip("\n"))
 
 
 def load(session: Session, words: list[str]) -> None:
@@ -141,7 +141,7 @@ def load(session: Session, words: list[str]) -> None:
 
 
 def edit(session: Session, words: list[str]) -> None:
-    name = _chosen(session, words)
+    name = _selected_name(session, words)
     path = _path(name)
     command = editor_command(session.preferences.get("core.editor"))
     if subprocess.run([*command, str(path)]).returncode != 0:
@@ -155,7 +155,7 @@ def apply(session: Session, words: list[str]) -> None:
     """Apply a template to the working copy, without committing: `apply [replace|update] [NAME]`."""
     named = words[:1] in (["replace"], ["update"])
     method = words[0] if named else "replace"
-    name = _chosen(session, words[1:] if named else words)
+    name = _selected_name(session, words[1:] if named else words)
     statements = session.workspace.parser.parse_text(generate(name), f"(template {name})").check()
     if method == "replace":
         apply_loaded(session, statements, method)

@@ -12,7 +12,7 @@ from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.inputlimits import MAX_ERRORS
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.loading import tally
+from hashell.shell.commands.loading import summarize_counts
 from hashell.shell.session import Session
 
 
@@ -27,7 +27,7 @@ def check(session: Session, words: Arguments) -> ExitCode:
         found += check_text(read_source(path), "(stdin)" if path == "-" else path, agents)
     session.tell(*found)
     if found:
-        session.note(tally(found))
+        session.note(summarize_counts(found))
     fatal = (Severity.ERROR, Severity.WARNING) if words.has("--strict") else (Severity.ERROR,)
     return ExitCode.DATAERR if any(one.severity in fatal for one in found) else ExitCode.OK
 

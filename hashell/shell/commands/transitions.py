@@ -7,10 +7,10 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.grammar.configuration import Configuration
-from hashell.model.dates import stamp
-from hashell.model.secrets import without_secrets
+from hashell.model.dates import format_local_time
+from hashell.model.secrets import redact_configuration
 from hashell.model.xmltext import pretty
-from hashell.shell.commands.history import period, records
+from hashell.shell.commands.history import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.status.history.records import PeInput, Records, read_input
 from hashell.status.history.transitionlog import TransitionLog, is_step, tags
@@ -20,11 +20,13 @@ _WORDS = ("scores", "nograph", "utilization", "actions")
 
 def peinputs(session: Session, words: list[str]) -> None:
     """List the paths of scheduler inputs or, with `v`, a table of their times and origins."""
-    found = records(session)
+    found = session_records(session)
     numbers = [word for word in words if word.strip("v")]
-    chosen = [one for word in numbers for one in found.several(word)] if numbers else found.inputs()
+    chosen = [one for word in numbers for one in found.choose_range(word)] if numbers else found.inputs()
     if not chosen:
-        raise failed(f"no transitions in {found.source} {period(found)}", found.more(), reason="no-such-transition")
+        raise failed(
+            f"no transitions in {found.source} {describe_period(found)}", found.more(), reason="no-such-transition"
+        )
     if len(numbers) == len(words):
         for one in chosen:
             session.out(str(one.path))
@@ -40,24 +42,26 @@ def peinputs(session: Session, words: list[str]) -> None:
             f"{cib.get(f'update-{name}') or '-':<{width}}"
             for name, width in (("client", 12), ("user", 10), ("origin", 10))
         )
-        end = stamp(log[-1].when).split()[1] if ended else "--:--:--"
-        session.out(f"{stamp(one.when)} {end} {one.name:<14} {' '.join(who)} {' '.join(tags(log, one.name))}".rstrip())
+        end = format_local_time(log[-1].when).split()[1] if ended else "--:--:--"
+        session.out(
+            f"{format_local_time(one.when)} {end} {one.name:<14} {' '.join(who)} {' '.join(tags(log, one.name))}".rstrip()
+        )
 
 
 def transitions(session: Session, words: list[str]) -> None:
     from hashell.status.simulation.plans import plan_of
 
-    for one in records(session).inputs():
+    for one in session_records(session).inputs():
         session.out(f"{_head(one)}  {plan_of(read_input(one.path), None).summary()}")
 
 
 def _head(one: PeInput) -> str:
-    return f"{stamp(one.when)} {one.node:<10} {one.name:<14}"
+    return f"{format_local_time(one.when)} {one.node:<10} {one.name:<14}"
 
 
 def transition(session: Session, words: list[str]) -> None:
     """Show a transition's actions, log, tags or graph, or save its input as a shadow CIB."""
-    found = records(session)
+    found = session_records(session)
     if words and words[0] in ("log", "tags", "save", "showdot"):
         verb, *rest = words
         if len(rest) > (2 if verb == "save" else 1):
@@ -72,7 +76,7 @@ def transition(session: Session, words: list[str]) -> None:
         else:
             log, _ = TransitionLog(found.lines()).of(one.name, one.when)
             if verb == "log":
-                session.page(without_secrets("\n".join(map(str, found.shown(log)))))
+                session.page(redact_configuration("\n".join(map(str, found.shown(log)))))
             else:
                 session.out(" ".join(tags(log, one.name)))
         return
@@ -104,7 +108,7 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
 
 
 def _save(session: Session, one: PeInput, name: str) -> None:
-    from hashell.shell.commands.cib import shadow_path, take_in
+    from hashell.shell.commands.cib import import_shadow, shadow_path
 
     path = shadow_path(session, name)
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
@@ -113,7 +117,7 @@ def _save(session: Session, one: PeInput, name: str) -> None:
             "name another, or overwrite it with -F",
             reason="shadow-exists",
         )
-    take_in(session, one.path, name)
+    import_shadow(session, one.path, name)
     session.note(f"transition {one.name} is saved as the shadow CIB {name}: cib use {name}")
 
 
@@ -127,37 +131,37 @@ def _show_dot(session: Session, one: PeInput) -> None:
 
 
 def _dot(one: PeInput) -> str:
-    from hashell.status.simulation.plans import drawing_of
+    from hashell.status.simulation.plans import transition_dot
 
-    return drawing_of(read_input(one.path))
+    return transition_dot(read_input(one.path))
 
 
 def graph(session: Session, words: list[str]) -> None:
     """Print or save a transition graph with Graphviz: `graph [N|FILE] [dot] [OUT [FORMAT]]`."""
-    from hashell.shell.commands.drawing import draw
+    from hashell.shell.commands.drawing import write_graph
 
     name, *rest = words or [""]
     if name == "dot" and not Path(name).exists():
         name, rest = "", words
-    text = _dot(records(session).choose(name))
+    text = _dot(session_records(session).choose(name))
     if rest[:1] == ["dot"]:
         rest = rest[1:]
     if not rest:
         session.out(text.rstrip("\n"))
         return
-    draw(session, text, Path(rest[0]), rest[1] if len(rest) > 1 else "")
+    write_graph(session, text, Path(rest[0]), rest[1] if len(rest) > 1 else "")
 
 
 def latest(session: Session, words: list[str]) -> None:
     """Print the latest transition that had actions, with its events."""
     from hashell.status.simulation.plans import plan_of
 
-    found = records(session)
+    found = session_records(session)
     for one in reversed(found.inputs()):
         if any(plan_of(read_input(one.path), None)):
             _show_transition(session, found, one, [])
             return
-    session.out(f"no transition did anything {period(found)}")
+    session.out(f"no transition did anything {describe_period(found)}")
 
 
 # -- configurations ----------------------------------------------------------------------------------------------
@@ -170,8 +174,8 @@ def show(session: Session, words: list[str]) -> None:
 
 def configuration_lines(session: Session, word: str, status: bool) -> list[str]:
     """Return the configuration of a scheduler input or of `live`, or with `status` its XML. Raises HashellError."""
-    cib = session.connection.read_cib() if word == "live" else read_input(records(session).choose(word).path)
-    return (pretty(cib) if status else without_secrets(Configuration(cib).show())).rstrip("\n").split("\n")
+    cib = session.connection.read_cib() if word == "live" else read_input(session_records(session).choose(word).path)
+    return (pretty(cib) if status else redact_configuration(Configuration(cib).show())).rstrip("\n").split("\n")
 
 
 def diff(session: Session, words: list[str]) -> None:

@@ -12,10 +12,10 @@ from hashell.client.diagnostics import CommandFailed, failed
 from hashell.client.hosts import Host, all_hosts, last_line
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import order, releases, survey
-from hashell.deploy.migration.command import Command
+from hashell.deploy.migration.command import RunCommand
 from hashell.deploy.migration.facts import Facts
-from hashell.deploy.migration.install import Install
-from hashell.deploy.migration.order import Order
+from hashell.deploy.migration.install import InstallWheel
+from hashell.deploy.migration.order import RollingJob
 from hashell.deploy.migration.restart import Restart
 from hashell.deploy.migration.stacks import HASHELL
 from hashell.grammar.cib import Cib
@@ -27,7 +27,7 @@ from hashell.model.turns import INSTALL, RUN
 from hashell.model.version import compare_feature_sets
 from hashell.settings import NodeSettings
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.nodebynode import Job, check_names, go, look, members
+from hashell.shell.commands.nodebynode import Job, check_job, check_names, member_hosts, run_job
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -37,7 +37,7 @@ _INSTALL = "--install"
 
 
 @dataclass
-class _Words:
+class _UpgradeArguments:
     """The parsed arguments of `cluster upgrade`."""
 
     command: str = ""
@@ -46,42 +46,42 @@ class _Words:
 
 
 def upgrade(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), order.read(NodeSettings()), members(session)
+    typed, begun, hosts = _parse(words), order.read(NodeSettings()), member_hosts(session)
     if _INSTALL in typed.flags:
-        return _from_repository(session, typed.names)
-    ordered = _ordered(typed, begun, hosts)
+        return _install_from_repository(session, typed.names)
+    ordered = _build_request(typed, begun, hosts)
     if ordered.work == RUN:
-        job = Job(ordered, Command(ordered.what, ordered.ident, reboot=ordered.reboot), _of_command)
+        job = Job(ordered, RunCommand(ordered.what, ordered.ident, reboot=ordered.reboot), _check_for_command)
     elif ordered.what:
-        job = Job(ordered, Install(Path(ordered.what)), _of_install)
+        job = Job(ordered, InstallWheel(Path(ordered.what)), _check_for_install)
     else:
         job = Job(ordered, Restart(), lambda *_: (), alone=True)
     if _CHECK in typed.flags:
-        return look(session, hosts, job, session.options.form)
-    return go(session, hosts, job, begun=begun is not None)
+        return check_job(session, hosts, job, session.options.form)
+    return run_job(session, hosts, job, begun=begun is not None)
 
 
-def _parse(words: Arguments) -> _Words:
+def _parse(words: Arguments) -> _UpgradeArguments:
     """Parse the arguments of `cluster upgrade`. Raises HashellError."""
     flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL)))
-    found = _Words(words.get("--run"), list(words), flags)
+    found = _UpgradeArguments(words.get("--run"), list(words), flags)
     if words.has("--run") and not found.command:
-        raise _wrong("--run needs a command")
+        raise _usage_error("--run needs a command")
     if _REBOOT in found.flags and not found.command:
-        raise _wrong("--reboot requires --run")
+        raise _usage_error("--reboot requires --run")
     if _RESTART in found.flags and found.command:
-        raise _wrong("--restart cannot be combined with --run, which already restarts the nodes")
+        raise _usage_error("--restart cannot be combined with --run, which already restarts the nodes")
     if _INSTALL in found.flags and (found.command or len(found.flags) > 1):
-        raise _wrong("--install cannot be combined with other options")
+        raise _usage_error("--install cannot be combined with other options")
     return found
 
 
-def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
+def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode:
     """Install the packages of this host's release on the other hosts, one at a time. Raises HashellError."""
     hosts = all_hosts(session.environ())  # including voters
     check_names(names, hosts)
     chosen = [host for host in hosts if not names or host.name in names]
-    found = releases.look(chosen)
+    found = releases.query_releases(chosen)
     if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:
         raise failed(
             f"{newer[0].name} has hashell {newer[0].installed}, which is newer than {VERSION} on this host",
@@ -93,9 +93,9 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
         session.confirm(f"Install hashell {VERSION} on {', '.join(former)}, one after the other")
     for host in chosen:
         if host.name in former:
-            packages.renew(session.tell, host)
-    after = releases.look(chosen) if former else found
-    session.tell(*releases.apart(after))
+            packages.upgrade_packages(session.tell, host)
+    after = releases.query_releases(chosen) if former else found
+    session.tell(*releases.version_skew_warnings(after))
     away = [host.name for host in chosen if host.name not in [one.name for one in after]]
     if away:
         raise failed(
@@ -107,11 +107,11 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
     return ExitCode.OK
 
 
-def _wrong(problem: str) -> HashellError:
+def _usage_error(problem: str) -> HashellError:
     return HashellError(WrongArguments(command="cluster.upgrade", usage=_USAGE, problem=problem))
 
 
-def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
+def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
     """Return the upgrade to run: a new one, or the interrupted one. Raises HashellError."""
     if begun is not None:
         if begun.work not in (INSTALL, RUN):
@@ -124,20 +124,22 @@ def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order
     if typed.command:
         check_names(names, hosts)
         ident = f"{time.time_ns():x}"
-        return Order(RUN, names or everybody, standby, what=typed.command, reboot=_REBOOT in typed.flags, ident=ident)
+        return RollingJob(
+            RUN, names or everybody, standby, what=typed.command, reboot=_REBOOT in typed.flags, ident=ident
+        )
     if _RESTART in typed.flags:
         check_names(names, hosts)
-        return Order(INSTALL, names or everybody, standby)
+        return RollingJob(INSTALL, names or everybody, standby)
     if not names:
-        raise _wrong("name a wheel of hashell, or a checkout")
+        raise _usage_error("name a wheel of hashell, or a checkout")
     source = Path(names.pop(0))
     check_names(names, hosts)
-    return Order(INSTALL, names or everybody, standby, what=str(_wheel(source)))
+    return RollingJob(INSTALL, names or everybody, standby, what=str(_stage_wheel(source)))
 
 
-def _wheel(source: Path) -> Path:
+def _stage_wheel(source: Path) -> Path:
     """Build or copy the wheel into a directory that lasts for the upgrade, and return its path. Raises HashellError."""
-    folder = order.folder(NodeSettings()) / "new"
+    folder = order.job_directory(NodeSettings()) / "new"
     if not source.exists():
         raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout", reason="no-such-file")
     for old in folder.glob("*.whl"):
@@ -164,12 +166,12 @@ def _wheel(source: Path) -> Path:
     return found[0]
 
 
-def _of_command(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
-    return survey.of_boot(machines)
+def _check_for_command(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
+    return survey.check_boot_units(machines)
 
 
-def _of_install(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
-    yield from survey.of_boot(machines)
+def _check_for_install(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
+    yield from survey.check_boot_units(machines)
     for one in machines:
         if one.services.stack not in (None, HASHELL):
             yield CommandFailed(

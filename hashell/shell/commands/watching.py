@@ -18,7 +18,7 @@ _POLL_SECONDS = 0.5
 
 
 class WatchedCluster(SessionCluster):
-    """Implements the `hashell.deploy.migration.watched.Watched` protocol with a shell session."""
+    """Implements the `hashell.deploy.migration.watched.MonitoredCluster` protocol with a shell session."""
 
     def settle(self) -> ExitCode:
         """Wait until the cluster is idle, without progress messages, because a rolling operation waits many times."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Argument, Below, Command, Level
+from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
 
 _NAME = Argument("NAME", "shadows")
 _OPT = Argument("NAME", "shadows", optional=True)
@@ -42,4 +42,4 @@ def cib_level() -> Level:
                 "import FILE|NUMBER [NAME]\n\nFILE is a CIB or a scheduler input, such as pe-input-12.bz2. NUMBER "
                 "selects a scheduler input from\nthe history.",
                 example="import pe-input-1.bz2 yesterday", crmsh="same"),
-    ), (Below("cibstatus", "cibstatus:cibstatus_level"),), skill="administrator")  # fmt: skip
+    ), (LazyLevel("cibstatus", "cibstatus:cibstatus_level"),), skill="administrator")  # fmt: skip

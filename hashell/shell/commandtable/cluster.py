@@ -10,7 +10,7 @@ from hashell.shell.commandtypes import Argument, Command, Level
 _WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
 
 
-def _membership() -> tuple[Command, ...]:
+def _setup_commands() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
         Command("init", "setup:init", "create a cluster on this host", (_WORDS,),
@@ -76,7 +76,7 @@ def _membership() -> tuple[Command, ...]:
     )  # fmt: skip
 
 
-def _everywhere() -> tuple[Command, ...]:
+def _operation_commands() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
         Command("run", "hostfiles:run", "run a command on all nodes", (Argument("COMMAND"), nodes),
@@ -130,7 +130,7 @@ def _everywhere() -> tuple[Command, ...]:
 
 def cluster_level() -> Level:
     return Level("cluster", "create, start and stop the cluster", (
-        *_membership(), *_everywhere(),
+        *_setup_commands(), *_operation_commands(),
         Command("start", "cluster:start", "start the cluster services", (_WORDS,),
                 "start [--all|NODE…]\nstart --embedded [N] [--remotes N]\n\nThe default is the local node; other "
                 "nodes are started over SSH.\n--embedded starts a test cluster of N nodes on this host, without "

@@ -6,7 +6,7 @@ See docs/reference/crm-language.md 5 and 8.
 from __future__ import annotations
 
 from hashell.shell.commandoptions import Option
-from hashell.shell.commandtypes import Argument, Below, Command, Level
+from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
 
 _SPEC = Argument("SPEC", "specs", optional=True, repeat=True)
 _PLAN = Option("--plan", "show what the cluster would do, and change nothing")
@@ -324,12 +324,12 @@ def configure_level() -> Level:
         "define resources, constraints and options",
         _commands() + _changes() + _resources() + _constraints() + _other_statements(),
         (
-            Below("ra", "ra:ra_level"),
-            Below("assist", "assist:assist_level"),
-            Below("template", "script:template_level"),
-            Below("cib", "cib:cib_level"),
-            Below("cibstatus", "cibstatus:cibstatus_level"),
-            Below("history", "history:history_level"),
+            LazyLevel("ra", "ra:ra_level"),
+            LazyLevel("assist", "assist:assist_level"),
+            LazyLevel("template", "script:template_level"),
+            LazyLevel("cib", "cib:cib_level"),
+            LazyLevel("cibstatus", "cibstatus:cibstatus_level"),
+            LazyLevel("history", "history:history_level"),
         ),
         "Commands change a working copy. `diff` shows the changes and `commit` applies them to the cluster.\n"
         "Leaving the level also commits; at the prompt, you are asked first.",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.shell.commandtable.clusteroptions import CHECKSUM
-from hashell.shell.commandtypes import Argument, Below, Command, Level
+from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
 
 _NODES = Argument("NODE", "nodes", optional=True, repeat=True)
 _ADDRESSES = Argument("NODE=ADDRESS", "link_nodes", optional=True, repeat=True)
@@ -73,4 +73,4 @@ def corosync_level() -> Level:
                 crmsh="same"),
         Command("reload", "corosync:reload", "reload corosync.conf in the running cluster", (), "reload",
                 example="reload", needs="cluster", crmsh="same", changes_hosts=True),
-    ), (Below("link", "corosync:link_level"),))  # fmt: skip
+    ), (LazyLevel("link", "corosync:link_level"),))  # fmt: skip

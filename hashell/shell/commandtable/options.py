@@ -14,10 +14,10 @@ _SINGLE = (("add-quotes", "no"), ("check-frequency", "on-verify"), ("check-mode"
            ("user", "hacluster"), ("wait", "yes"))  # fmt: skip
 
 
-def _single(name: str, value: str) -> Command:
-    from hashell.shell.preferences import known
+def _setter_command(name: str, value: str) -> Command:
+    from hashell.shell.preferences import find_preference
 
-    preference = known(name)
+    preference = find_preference(name)
     return Command(
         name,
         f"options:set_{name.replace('-', '_')}",
@@ -45,5 +45,5 @@ def options_level() -> Level:
                 crmsh="same"),
         Command("reset", "options:reset",
             "reset all options to their defaults", (), "reset", example="reset", crmsh="same"),
-        *(_single(name, value) for name, value in _SINGLE),
+        *(_setter_command(name, value) for name, value in _SINGLE),
     ))  # fmt: skip

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.shell.commandoptions import Option
 from hashell.shell.commandtable.reporthelp import REPORT_HELP, REPORT_OPTIONS
 from hashell.shell.commandtable.status import status_commands
-from hashell.shell.commandtypes import Argument, Below, Command, Level
+from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
 from hashell.shell.programs import PROGRAMS
 
 _WORDS = Argument("OPTION", optional=True, repeat=True)
@@ -52,7 +52,7 @@ def root_level() -> Level:
                     (Argument("bash|zsh|fish", "", ("bash", "zsh", "fish")),), "completion bash|zsh|fish",
                     example="completion bash", crmsh="new"),
         ),
-        tuple(Below(name, f"{name}:{name}_level") for name in (
+        tuple(LazyLevel(name, f"{name}:{name}_level") for name in (
             "configure", "resource", "node", "cluster", "cib", "maintenance", "corosync", "ra", "options", "script",
             "site", "sbd", "history", "cibstatus")),
         "Type a command, or the name of a level to enter it. TAB completes, and `help COMMAND` shows details.",

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.client.source import Source
 from hashell.client.undo.change import Change
-from hashell.client.undo.record import Record, change_of, element_of, read_own
+from hashell.client.undo.record import Record, change_from_xml, change_to_xml, read_owned_file
 from hashell.lightclass import dataclass, field
 from hashell.model.secrets import PLACEHOLDER, has_secret_argument
 from hashell.model.xmltext import compact, parse
@@ -69,9 +69,9 @@ def _unquote(text: str) -> str:
 
 def _clean_draft(exposure: Exposure, path: Path) -> None:
     """Redact a draft, but never discard it: it is the user's uncommitted work."""
-    draft = change_of(parse(read_own(path)))
+    draft = change_from_xml(parse(read_owned_file(path)))
     exposure.redact(draft)
-    text = compact(element_of(draft))
+    text = compact(change_to_xml(draft))
     write_atomically(path, text, mode=0o600)
     if exposure.occurs_in(text):
         raise ValueError("another object in the draft has the same value")

@@ -48,7 +48,7 @@ class Attribute:
     writing: int = 0
     written: tuple[str, ...] = ()  #: the nodes whose values the last write has set
 
-    def forgotten(self) -> list[str]:
+    def list_departed_hosts(self) -> list[str]:
         """Return the nodes that were part of the last write and have left since."""
         return [host for host in self.written if self.value(host) is None]
 
@@ -89,7 +89,7 @@ class AttributeTable:
                 set_type=UTILIZATION if source.get("attr_set_type") == UTILIZATION else INSTANCE,
                 set_id=source.get("attr_set") or "",
                 user=source.get("attr_user") or "",
-                dampening=seconds(source.get("attr_dampening")),
+                dampening=parse_dampening(source.get("attr_dampening")),
                 private=is_true(source.get("attr_is_private")),
             )
             self._attributes[name] = found
@@ -101,7 +101,7 @@ class AttributeTable:
         The daemons' reserved attributes never match.
         """
         try:
-            expression = patterns.extended(pattern)
+            expression = patterns.compile_posix(pattern)
         except patterns.PatternError:
             return []
         return [found for found in self if found.name not in RESERVED and expression.search(found.name)]
@@ -132,7 +132,7 @@ class AttributeTable:
         return min(versions, default=0)
 
 
-def seconds(text: str | None) -> float:
+def parse_dampening(text: str | None) -> float:
     """Parse a dampening interval such as `5s` or `5` into seconds; return 0 if it is invalid."""
     if not text:
         return 0.0
@@ -158,4 +158,4 @@ def failure_pattern(resource: str | None, operation: str | None, interval: str |
     prefix = f"{_FAILURES}{re.escape(resource)}#"
     if not operation:
         return f"{prefix}.+_[0-9]+$"
-    return f"{prefix}{re.escape(operation)}_{round(1000 * seconds(interval))}$"
+    return f"{prefix}{re.escape(operation)}_{round(1000 * parse_dampening(interval))}$"

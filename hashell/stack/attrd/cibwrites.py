@@ -9,11 +9,11 @@ from lxml import etree
 from hashell.model.alerts import ATTRIBUTE, AlertEvent
 from hashell.model.document import CallOption, Rc
 from hashell.model.ids import sanitize_id, sanitize_nvpair_id
-from hashell.model.nodekinds import NAMING, names_in
-from hashell.model.xmltext import literal
+from hashell.model.nodekinds import REMOTE_NODES_XPATH, names_in
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value
 from hashell.stack.attrd.resuming import leftovers_path, values_path
-from hashell.stack.effects import AskCib, Effect, TellAlerts
+from hashell.stack.effects import AskCib, Effect, SendAlert
 from hashell.stack.wire.cib.messages import command, transaction
 
 
@@ -37,7 +37,7 @@ class CibWrites:
         self._names.clear()
         for attribute in self._table:
             attribute.writing = 0
-        return self.sweep(self._sweeps) if self._sweeps else []
+        return self.delete_stale_values(self._sweeps) if self._sweeps else []
 
     def lost(self) -> None:
         self._connected = False
@@ -64,9 +64,9 @@ class CibWrites:
         for part in commands:
             part.set("cib_callid", str(self._last))
         write = AskCib(self._last, "cib_commit_transact", None, transaction(commands), 0, user=attribute.user)
-        return [*asking, *changes(attribute), write]
+        return [*asking, *build_change_alerts(attribute), write]
 
-    def sweep(self, host: str, doubted: str = "") -> list[Effect]:
+    def delete_stale_values(self, host: str, doubted: str = "") -> list[Effect]:
         """Delete this node's values from the CIB if the table does not know them. Non-writers may do so too.
 
         Unset values are left to the writer, except that of the attribute `doubted`, which the writer has forgotten.
@@ -104,7 +104,7 @@ class CibWrites:
         """Query the CIB for remote nodes, because a name that is not a cluster node may be one."""
         self._last += 1
         self._question = self._last
-        return [AskCib(self._last, "cib_query", NAMING, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
+        return [AskCib(self._last, "cib_query", REMOTE_NODES_XPATH, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
 
     def remotes(self, number: int, output: etree._Element | None) -> list[str] | None:
         """Return the remote node names in a reply, or None if the reply is for another request."""
@@ -132,14 +132,14 @@ class CibWrites:
             assert not attribute.writing or self._names.get(attribute.writing) == attribute.name
 
 
-def changes(attribute: Attribute) -> list[Effect]:
+def build_change_alerts(attribute: Attribute) -> list[Effect]:
     """Return alerts for the values that changed since the last write (docs/reference/daemons.md 6.6)."""
     effects: list[Effect] = []
     for value in attribute.values.values():
         if value.untold:
             value.untold = False
             told = {"node": value.host, "attribute_name": attribute.name, "attribute_value": value.text or ""}
-            effects.append(TellAlerts(AlertEvent(ATTRIBUTE, {**told, "nodeid": value.node_id})))
+            effects.append(SendAlert(AlertEvent(ATTRIBUTE, {**told, "nodeid": value.node_id})))
     return effects
 
 
@@ -161,9 +161,11 @@ def _write_one(attribute: Attribute, value: Value, node_id: str) -> etree._Eleme
     pair_id = f"{set_id}-{sanitize_nvpair_id(attribute.name)}"
     user = attribute.user or "root"
     if value.text is None:
-        node = literal(node_id)
+        node = xpath_literal(node_id)
         path = f"/cib/status/node_state[@id={node}]/transient_attributes[@id={node}]"
-        path += f"/{attribute.set_type}[@id='{set_id}']/nvpair[@id='{pair_id}' and @name={literal(attribute.name)}]"
+        path += (
+            f"/{attribute.set_type}[@id='{set_id}']/nvpair[@id='{pair_id}' and @name={xpath_literal(attribute.name)}]"
+        )
         return command("cib_delete", section=path, options=CallOption.TRANSACTION | CallOption.XPATH, user=user)
     state = etree.Element("node_state", id=node_id)
     transient = etree.SubElement(state, "transient_attributes", id=node_id)

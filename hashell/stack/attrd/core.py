@@ -33,13 +33,13 @@ from collections.abc import Callable, Mapping, Sequence
 from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
-from hashell.model.diagnostics import quoted
+from hashell.model.diagnostics import quote_for_log
 from hashell.model.document import Rc, rc_text
 from hashell.model.values import is_true
 from hashell.stack.attrd import messages, resuming
-from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, seconds
+from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, parse_dampening
 from hashell.stack.attrd.cibwrites import CibWrites
-from hashell.stack.attrd.updates import to_broadcast
+from hashell.stack.attrd.updates import expand_update
 from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
@@ -64,7 +64,7 @@ class AttrdCore:
 
     def __init__(self, node: str, node_id: str, cpu: Callable[[], Age], known: Mapping[str, str] | None = None) -> None:
         self.node, self.node_id = node, node_id
-        self.know(known or {})
+        self.set_node_ids(known or {})
         self._remotes: dict[str, str] = {}  #: their names are their ids
         self.table = AttributeTable()
         self.members: dict[str, str] = {}  #: node id by name of the active members
@@ -86,7 +86,7 @@ class AttrdCore:
             "refresh": self._client_refresh,
         }
 
-    def know(self, known: Mapping[str, str]) -> None:
+    def set_node_ids(self, known: Mapping[str, str]) -> None:
         """Update the mapping of configured node names to ids."""
         self.known = {name.lower(): ident for name, ident in known.items()}
 
@@ -105,15 +105,19 @@ class AttrdCore:
         task = element.get("task", "")
         handler = self._handlers.get(task)
         if handler is None:
-            text = f"refused a request with the unknown task {quoted(task)}"
+            text = f"refused a request with the unknown task {quote_for_log(task)}"
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element, now)
 
     def _client_refresh(self, ack: AckClient, element: etree._Element, now: float) -> list[Effect]:
         own = element.get("attr_host") == self.node
-        return [ack, *(self._writes.sweep(self.node) if own else self._look_again(now)), *self._refresh(now, wiped=own)]
+        return [
+            ack,
+            *(self._writes.delete_stale_values(self.node) if own else self._recheck_own_values(now)),
+            *self._refresh(now, wiped=own),
+        ]
 
-    def _look_again(self, now: float) -> list[Effect]:
+    def _recheck_own_values(self, now: float) -> list[Effect]:
         return [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
@@ -148,9 +152,11 @@ class AttrdCore:
                 text = f"refused an update: the value is longer than {_LONGEST_VALUE} characters"
                 return [LogLine("warning", text), AckClient(ack.client_id, ack.request_id, ExitCode.INVALID_PARAM)]
             if part.get("task") not in _UPDATES:
-                problems.append(LogLine("error", f"ignored task {quoted(part.get('task', ''))} in a batch of updates"))
+                problems.append(
+                    LogLine("error", f"ignored task {quote_for_log(part.get('task', ''))} in a batch of updates")
+                )
             elif part.get("attr_regex") or part.get("attr_name"):
-                updates += to_broadcast(part, self.table, self.node, self._ids())
+                updates += expand_update(part, self.table, self.node, self._ids())
             else:
                 problems.append(LogLine("error", "ignored an update without attribute name and pattern"))
         point = element.get("attr_sync_point", "")
@@ -188,7 +194,7 @@ class AttrdCore:
             self._looks_until = now + resuming.LAST_LOOK
             effects.append(SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK))
         effects += self._write_placed()
-        return effects + self._elected(self.election.check(list(self.members)), now)
+        return effects + self._apply_election_effects(self.election.check(list(self.members)), now)
 
     def _peer_lost(self, name: str, now: float) -> list[Effect]:
         self._drop_host(name)
@@ -213,9 +219,9 @@ class AttrdCore:
         if element.get("crm_task"):
             active = list(self.members)
             # Others concede to our vote. If we conceded to theirs too, there would be no writer.
-            can_win = self.election.state is ElectionState.IN_PROGRESS or not self._gives_way()
+            can_win = self.election.state is ElectionState.IN_PROGRESS or not self._should_concede()
             effects = self.election.message(sender, element, now, self._cpu(), active, can_win=can_win)
-            return self._elected(effects, now)
+            return self._apply_election_effects(effects, now)
         if self.stopping:
             return []
         task = element.get("task", "")
@@ -232,7 +238,9 @@ class AttrdCore:
         elif task == "peer-remove":
             self._drop_host(element.get("attr_host", ""))
         else:
-            effects.append(LogLine("error", f"ignored a message of {sender} with the unknown task {quoted(task)}"))
+            effects.append(
+                LogLine("error", f"ignored a message of {sender} with the unknown task {quote_for_log(task)}")
+            )
         return effects
 
     def _note_writer(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
@@ -256,7 +264,7 @@ class AttrdCore:
         call = element.get("call-id")
         if call and is_true(element.get("confirm")):
             if sender == self.node:
-                done = self._waitlist.applied(call)
+                done = self._waitlist.mark_applied(call)
                 effects += [AckClient(done[0], done[1], ExitCode.INDETERMINATE)] if done else []
             if element.get("attr_sync_point") == "cluster":
                 effects.append(self._send(messages.confirmation(call), sender))
@@ -277,13 +285,13 @@ class AttrdCore:
         attribute.user = part.get("attr_user") or outer.get("attr_user") or attribute.user
         effects: list[Effect] = []
         if task in ("update-both", "update-delay"):
-            attribute.dampening = seconds(part.get("attr_dampening"))
+            attribute.dampening = parse_dampening(part.get("attr_dampening"))
         if task == "update-delay":
             return effects
         host = part.get("attr_host") or outer.get("attr_host")
         if name == FEATURE_SET_ATTRIBUTE and host == self.node and attribute.text(host) is None:
             attribute.entry(host)  # it has joined, so its CIB is the cluster's
-            effects += self._writes.sweep(host)
+            effects += self._writes.delete_stale_values(host)
         changed = False
         for target in [host] if host else self.table.hosts():
             changed = self._store(attribute, target, part) or changed
@@ -306,9 +314,9 @@ class AttrdCore:
 
     def _sync_response(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
         if doubted := element.get(messages.LEFTOVER):
-            return self._look_again(now) or self._writes.sweep(self.node, doubted)
+            return self._recheck_own_values(now) or self._writes.delete_stale_values(self.node, doubted)
         if sender == self.node:
-            return self._list_arrived()
+            return self._send_sync_corrections()
         effects: list[Effect] = []
         mentioned: dict[tuple[str, str], None] = {}
         for child in element.iterchildren(etree.Element):
@@ -335,7 +343,7 @@ class AttrdCore:
         self._lists_under_way += 1
         return self._send(response)
 
-    def _list_arrived(self) -> list[Effect]:
+    def _send_sync_corrections(self) -> list[Effect]:
         """Send the values that changed while this node's sync message was in transit."""
         self._lists_under_way = max(0, self._lists_under_way - 1)
         if self._lists_under_way or not self._changed_meanwhile:
@@ -371,15 +379,15 @@ class AttrdCore:
     def _is_writer(self) -> bool:
         return self.election.state is ElectionState.WON
 
-    def _gives_way(self) -> bool:
+    def _should_concede(self) -> bool:
         """Return whether to concede the writer role: this daemon is exiting, or its node stops while another stays."""
         others = [name for name in self.members if name.lower() != self.node.lower()]
         return self.stopping or (not self.table.stays(self.node) and any(map(self.table.stays, others)))
 
     def _start_election(self, now: float) -> list[Effect]:
-        return self._elected(self.election.start(now, self._cpu()), now)
+        return self._apply_election_effects(self.election.start(now, self._cpu()), now)
 
-    def _elected(self, effects: Sequence[Effect], now: float) -> list[Effect]:
+    def _apply_election_effects(self, effects: Sequence[Effect], now: float) -> list[Effect]:
         """Act on an election's outcome, and pass its other effects through."""
         result: list[Effect] = []
         for effect in effects:
@@ -406,7 +414,7 @@ class AttrdCore:
     def _write_or_elect(self, attribute: Attribute, now: float) -> list[Effect]:
         if self._is_writer():
             return self._write(attribute)
-        if self.writer is None and self.election.state is not ElectionState.IN_PROGRESS and not self._gives_way():
+        if self.writer is None and self.election.state is not ElectionState.IN_PROGRESS and not self._should_concede():
             return self._start_election(now)
         return []
 
@@ -451,14 +459,14 @@ class AttrdCore:
             self._remotes = {name.lower(): name for name in remotes}
             return self._write_placed()
         if self._writes.asked_for_values(call_id):
-            return self._take_latecomers(rc, output, now)
+            return self._adopt_late_values(rc, output, now)
         if self._writes.swept_too_much(call_id, rc):
             return self._refresh(now, wiped=True)
         attribute = self._writes.finished(call_id)
         if attribute is None:
             return []
-        back = [host for host in attribute.forgotten() if host in self.members]
-        effects: list[Effect] = [self._send(messages.leftover(attribute), host) for host in back]
+        back = [host for host in attribute.list_departed_hosts() if host in self.members]
+        effects: list[Effect] = [self._send(messages.build_stale_value_notice(attribute), host) for host in back]
         if rc == Rc.EACCES:
             text = f"cannot write attribute {attribute.name} to the CIB: ACLs deny it to user {attribute.user}"
             effects.append(LogLine("warning", text))
@@ -471,10 +479,10 @@ class AttrdCore:
             effects += self._write(attribute)
         return effects
 
-    def _take_latecomers(self, rc: int, found: etree._Element | None, now: float) -> list[Effect]:
+    def _adopt_late_values(self, rc: int, found: etree._Element | None, now: float) -> list[Effect]:
         if rc or found is None:
             return [SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK)] if rc == Rc.ENOTCONN else []
-        new = resuming.take_over(self.table, self.node, self.node_id, found)
+        new = resuming.recover_values(self.table, self.node, self.node_id, found)
         effects: list[Effect] = [self._send_list(messages.sync_response(new))] if new else []
         return effects + (self._refresh(now, wiped=True) if resuming.has_deleted(self.table, self.node, found) else [])
 
@@ -483,7 +491,7 @@ class AttrdCore:
         if name == _SECOND_LOOK:
             return [self._writes.ask_for_values(self.node)]
         if name == ELECTION_TIMER:
-            return self._elected(self.election.timeout(), now)
+            return self._apply_election_effects(self.election.timeout(), now)
         attribute = self.table.get(name.removeprefix(_DAMPENING))
         if attribute is None or not attribute.waiting:
             return []

@@ -12,13 +12,13 @@ from hashell.model.document import Rc
 from hashell.settings import NodeSettings
 from hashell.stack.attrd import resuming
 from hashell.stack.attrd.core import AttrdCore
-from hashell.stack.effects import AskCib, TellAlerts
+from hashell.stack.effects import AskCib, SendAlert
 from hashell.stack.frame import Daemon, cpu_time
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.attrd.messages import PROTOCOL
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
-from hashell.stack.wire.cib.permissions import CibRules
+from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.pacemaker.server import Client, Request
@@ -42,11 +42,11 @@ class AttrdDaemon(Daemon[AttrdCore]):
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "attrd")
-        self.join("attrd", before_joining=self._end_former_life)
+        self.join("attrd", before_joining=self._recover_or_clear_attributes)
         alerter = self.own(Alerter(settings, "attrd"))
-        rules = self.own(CibRules(settings, "pacemaker-attrd"))
+        rules = self.own(AclChecker(settings, "pacemaker-attrd"))
         self.serve("attrd", gate=Gate("attrd", rules.permit, lambda: self.link.name))
-        self.actions |= {AskCib: self._ask_cib, TellAlerts: lambda effect: alerter.tell(effect.event)}
+        self.actions |= {AskCib: self._ask_cib, SendAlert: lambda effect: alerter.tell(effect.event)}
 
     def make_core(self) -> AttrdCore:
         return AttrdCore(self.link.name, str(self.link.nodeid), cpu_time, self._known())
@@ -89,7 +89,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
     def _cib_answered(self, call_id: int, reply: CibReply) -> None:
         self.perform(self.core.cib_reply(call_id, reply.rc, reply.output, self.now()))
 
-    async def _end_former_life(self) -> None:
+    async def _recover_or_clear_attributes(self) -> None:
         """Recover this node's attributes from the CIB if only this daemon restarted; otherwise delete them."""
         path, core = resuming.values_path(self.link.name), self.core
         core.table.complete, tries = not self.settings.resumes, resuming.TRIES
@@ -98,7 +98,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
             try:
                 await client.connect(_RECONNECT_SECONDS)
                 if self.settings.resumes:
-                    resuming.take_over(core.table, core.node, core.node_id, await client.query(xpath=path))
+                    resuming.recover_values(core.table, core.node, core.node_id, await client.query(xpath=path))
                 else:
                     await client.delete_xpath(path)
                 return
@@ -128,6 +128,6 @@ class AttrdDaemon(Daemon[AttrdCore]):
         client.ack(request, status, **self.acknowledgement)
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
-        self.core.know(self._known())
+        self.core.set_node_ids(self._known())
         # A node that joins before it is in the node list is reported again once its name is known.
         self.perform(self.core.peers([(peer.name, peer.xml_id) for peer in members if peer.name], self.now()))

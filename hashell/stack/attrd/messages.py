@@ -60,7 +60,7 @@ def sync_response_without(attributes: list[Attribute], known: Container[tuple[st
     return element
 
 
-def leftover(attribute: Attribute) -> etree._Element:
+def build_stale_value_notice(attribute: Attribute) -> etree._Element:
     """Build a notice that the CIB may hold a stale value of the recipient. Pacemaker sees an empty sync message."""
     return etree.Element("attrd_peer_sync", {"task": "sync-response", LEFTOVER: attribute.name})
 

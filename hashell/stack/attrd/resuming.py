@@ -17,7 +17,7 @@ from collections.abc import Iterable
 
 from lxml import etree
 
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, Attribute, AttributeTable
 
 # Attempts to read this node's values, and the seconds between them. A joined node always has some, but a newly
@@ -33,11 +33,11 @@ def values_path(host: str) -> str:
 
 def leftovers_path(host: str, names: Iterable[str]) -> str:
     """Return the XPath of a node's transient attributes other than `names`."""
-    spared = literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
+    spared = xpath_literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
     return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 
 
-def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:
+def recover_values(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:
     """Add the node's values from the CIB to the table, keeping existing entries; return the affected attributes."""
     table.complete = table.resumed = True
     taken = []

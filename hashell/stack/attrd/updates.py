@@ -10,18 +10,18 @@ from hashell.model.document import copy_tree
 from hashell.stack.attrd.attributes import AttributeTable, expand
 
 
-def to_broadcast(
+def expand_update(
     part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
 ) -> list[etree._Element]:
     """Return one update per attribute that `part` names or matches, taking ownership of the element.
 
     `node` is the default node, and `ids` maps lower-case node names to node ids.
     """
-    updates = _by_pattern(part, table) if part.get("attr_regex") else [part]
-    return [_localised(update, table, node, ids) for update in updates]
+    updates = _expand_pattern(part, table) if part.get("attr_regex") else [part]
+    return [_resolve_node_and_value(update, table, node, ids) for update in updates]
 
 
-def _by_pattern(part: etree._Element, table: AttributeTable) -> list[etree._Element]:
+def _expand_pattern(part: etree._Element, table: AttributeTable) -> list[etree._Element]:
     updates = []
     for attribute in table.matching(part.get("attr_regex", "")):
         update = copy_tree(part)
@@ -31,7 +31,9 @@ def _by_pattern(part: etree._Element, table: AttributeTable) -> list[etree._Elem
     return updates
 
 
-def _localised(update: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]) -> etree._Element:
+def _resolve_node_and_value(
+    update: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
+) -> etree._Element:
     host = update.get("attr_host")
     if host is None or host == "localhost":
         host = node

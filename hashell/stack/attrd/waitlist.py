@@ -25,7 +25,7 @@ class Waitlist:
         self._waiters[str(self._last)] = _Waiter(client_id, request_id, point, dict.fromkeys(members))
         return self._last
 
-    def applied(self, call: str) -> tuple[str, int] | None:
+    def mark_applied(self, call: str) -> tuple[str, int] | None:
         """End the wait for a `local` sync point once the update is applied on this node."""
         waiter = self._waiters.get(call)
         if waiter is None or waiter.point != "local":

@@ -22,12 +22,12 @@ class LocalClient:
     waiting: dict[str, int] = field(default_factory=dict)
 
 
-def followers(
+def group_subscribers(
     clients: Mapping[str, LocalClient], cib: etree._Element, groups: Callable[[str], tuple[str, ...]]
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the ids of the diff subscribers as two groups: with full read access, and restricted by ACLs."""
     wanting = {name: client for name, client in clients.items() if client.notify.get("cib_diff_notify")}
     users = {client.user for client in wanting.values() if not client.privileged}
-    bound = {user for user in users if acl.needed(cib, user) and not acl.sees_all(cib, user, groups(user))}
+    bound = {user for user in users if acl.applies_to(cib, user) and not acl.may_read_all(cib, user, groups(user))}
     partly = tuple(name for name, client in wanting.items() if not client.privileged and client.user in bound)
     return tuple(name for name in wanting if name not in partly), partly

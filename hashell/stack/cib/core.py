@@ -35,33 +35,33 @@ from lxml import etree
 
 from hashell.model import acl
 from hashell.model.commandcodes import ExitCode
-from hashell.model.diagnostics import quoted
+from hashell.model.diagnostics import quote_for_log
 from hashell.model.digest import digest_v2
 from hashell.model.document import CallOption, Rc, copy_tree, rc_text
 from hashell.model.featureset import newest_schema
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_watchdog_fencing
-from hashell.model.readable import message_fault
+from hashell.model.readable import find_message_violation
 from hashell.model.request.apply import (
     CibOutcome,
     CibRequest,
     OperationKind,
-    Surroundings,
+    RequestContext,
     operation_kind,
     perform,
     perform_query,
 )
-from hashell.model.request.status import carry_out
+from hashell.model.request.status import execute_request
 from hashell.model.schema import upgrade_target
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.model.values import integer
 from hashell.model.version import CibVersion, counter
 from hashell.stack.cib import changes, counted, receipts, singly, term
-from hashell.stack.cib.clients import LocalClient, followers
+from hashell.stack.cib.clients import LocalClient, group_subscribers
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.cib.meetings import Meetings
-from hashell.stack.cib.renewals import Renewals
+from hashell.stack.cib.meetings import PeerVersions
+from hashell.stack.cib.renewals import LegacyResyncs
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storagereport
@@ -77,9 +77,9 @@ _FAILOVER_CLIENTS = (*CONTROLLER_NAMES, "crm_attribute")
 _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation", "cib_diff_notify", messages.LEFT)
 
 
-def has_nodes_reset(request: etree._Element, cib: etree._Element) -> bool:
+def enables_watchdog_fencing(request: etree._Element, cib: etree._Element) -> bool:
     """Return whether a request enables watchdog self-fencing."""
-    return waiting_ms(request.iter("nvpair")) > 0 and not has_watchdog_fencing(CibQuery(cib))
+    return read_watchdog_option_ms(request.iter("nvpair")) > 0 and not has_watchdog_fencing(CibQuery(cib))
 
 
 def _no_groups(_user: str) -> tuple[str, ...]:
@@ -102,7 +102,7 @@ class CibCore:
         status: int = 0,
         clock_text: Callable[[float], str] = lambda now: f"{now:.0f}",
         groups: Callable[[str], tuple[str, ...]] = _no_groups,
-        carry_out: Callable[[etree._Element, CibRequest, Surroundings], CibOutcome] = carry_out,
+        carry_out: Callable[[etree._Element, CibRequest, RequestContext], CibOutcome] = execute_request,
         unguarded: Callable[[], str] = str,
         is_provisional: bool = False,
         list_discarded: Callable[[], Sequence[str]] = tuple,
@@ -113,8 +113,8 @@ class CibCore:
         self.primary = False
         self.clients: dict[str, LocalClient] = {}
         self.members: list[str] = []
-        self.meetings = Meetings()
-        self._renewals = Renewals()
+        self.meetings = PeerVersions()
+        self._renewals = LegacyResyncs()
         self._transfers = Transfers(node)
         self._commits = Commits(node, self._release)
         self._issuer = receipts.ReceiptIssuer()
@@ -156,36 +156,38 @@ class CibCore:
         op = element.get("cib_op", "")
         if op == "register":
             client.name = element.get("cib_clientname") or client.name
-            return [ReplyClient(client_id, request_id, messages.registered(client_id))]
+            return [ReplyClient(client_id, request_id, messages.registration_reply(client_id))]
         if op == "cib_notify":
             return self._subscribe(client_id, client, request_id, element)
         kind = operation_kind(op)
         options = _options(element)
         if options & CallOption.SYNC_CALL:
             client.waiting[element.get("cib_callid", "")] = request_id
-        self._sign(client_id, client, element)
+        self._add_client_identity(client_id, client, element)
         if kind is None or options & CallOption.TRANSACTION:
             why = "is not known" if kind is None else "may not be sent with the transaction option"
-            log = LogLine("warning", f"refused a request of {client.name or client_id}: operation {quoted(op)} {why}")
+            log = LogLine(
+                "warning", f"refused a request of {client.name or client_id}: operation {quote_for_log(op)} {why}"
+            )
             rc = Rc.EOPNOTSUPP if kind is None else Rc.EINVAL
             return [log, *self._answer(element, rc, None)]
-        if reason := message_fault(element):
+        if reason := find_message_violation(element):
             log = LogLine("warning", f"refused {op} of {client.name or client_id} ({client.user}): {reason}")
             return [log, *self._answer(element, Rc.SCHEMA_VALIDATION, None)]
-        if kind.modifies and has_nodes_reset(element, self.document) and (reason := self._unguarded()):
+        if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} of {client.name or client_id}: {reason}")
             return [log, *self._answer(element, Rc.EOPNOTSUPP, None)]
-        if singly.are_needed(self.document, element):
-            return self._commit_singly(client, element)
+        if singly.needs_splitting(self.document, element):
+            return self._commit_split_transaction(client, element)
         host = element.get("cib_host")
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
-            counted.bring_section(self.document, element)
+            counted.wrap_in_section(self.document, element)
             term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
 
-    def _commit_singly(self, client: LocalClient, element: etree._Element) -> list[Effect]:
+    def _commit_split_transaction(self, client: LocalClient, element: etree._Element) -> list[Effect]:
         """Broadcast a transaction as separate commands, for nodes that do not support transactions.
 
         For an unprivileged client, nothing is sent unless a dry run of the whole transaction succeeds.
@@ -193,8 +195,8 @@ class CibCore:
         trial = replace(CibRequest.of(element), options=CallOption.DRYRUN)
         rc = 0
         if not client.privileged:
-            rc = perform(self.document, trial, Surroundings(primary=self.primary, groups=self._groups)).rc
-        parts = singly.commands(element)
+            rc = perform(self.document, trial, RequestContext(primary=self.primary, groups=self._groups)).rc
+        parts = singly.extract_commands(element)
         if rc or not parts:
             return self._answer(element, rc, None)
         for part in parts:
@@ -208,7 +210,7 @@ class CibCore:
         client.notify[wanted] = element.get("cib_notify_activate", "0") not in ("0", "false")
         return [AckClient(client_id, request_id, ExitCode.OK)]
 
-    def _sign(self, client_id: str, client: LocalClient, element: etree._Element) -> None:
+    def _add_client_identity(self, client_id: str, client: LocalClient, element: etree._Element) -> None:
         """Add the client's identity to a request. Only a privileged client may name another user."""
         element.set("cib_clientid", client_id)
         element.set("cib_clientname", client.name or client_id)
@@ -238,7 +240,7 @@ class CibCore:
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
         self.members = list(names)
-        self._transfers.keep_of(() if fallen else names)  # a node that left may already be back
+        self._transfers.retain_senders(() if fallen else names)  # a node that left may already be back
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         version = CibVersion.of(self.document)
@@ -248,7 +250,7 @@ class CibCore:
         effects: list[Effect] = [SendPeer(messages.greeting(version), name) for name in new]
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
         if fallen and curious:
-            effects.append(NotifyClients(curious, messages.left(fallen, version)))
+            effects.append(NotifyClients(curious, messages.nodes_left_notification(fallen, version)))
         return effects + self._commits.set_members(names, version.admin_epoch, now, may_lead_alone=may_lead_alone)
 
     def _may_lead_alone(self) -> bool:
@@ -269,13 +271,13 @@ class CibCore:
         op = element.get("cib_op", "")
         kind = operation_kind(op)
         if kind is None:
-            return [LogLine("warning", f"ignored a message of {sender}: operation {quoted(op)} is not known")]
+            return [LogLine("warning", f"ignored a message of {sender}: operation {quote_for_log(op)} is not known")]
         answered = element.get("cib_isreplyto")
         for_us = answered is not None and self._is_us(answered)
         if op == "cib_replace":
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
-            return self._transfers.announced(sender, element, self.document, self.meetings.behind)
+            return self._transfers.handle_announcement(sender, element, self.document, self.meetings.behind)
         if op == "ping" and "cib_clientid" not in element.attrib and (label := receipts.read_label(element)):
             return self._receipt_message(sender, label, element)
         if op == "ping" and for_us:
@@ -336,7 +338,7 @@ class CibCore:
         order = messages.upgrade_command(element, element.get("cib_delegated_from") or sender)
         newest = newest_schema(self.document)
         trial = replace(CibRequest.of(element), options=CallOption.DRYRUN, schema_max=newest)
-        rc = perform(self.document, trial, Surroundings(primary=True, groups=self._groups)).rc
+        rc = perform(self.document, trial, RequestContext(primary=True, groups=self._groups)).rc
         if rc:
             order.set("cib_isreplyto", order.get("cib_delegated_from", ""))
             order.set("cib_upgrade_rc", str(int(rc)))
@@ -357,7 +359,7 @@ class CibCore:
             )
             return Rc.OK, report.to_xml(), []
         if op == "cib_query":
-            outcome = perform_query(self.document, CibRequest.of(element), Surroundings(groups=self._groups))
+            outcome = perform_query(self.document, CibRequest.of(element), RequestContext(groups=self._groups))
             return outcome.rc, outcome.output, []
         if op == "ping":
             return Rc.OK, messages.ping_response(element.get("cib_ping_id"), self.digest(), self.document), []
@@ -379,8 +381,8 @@ class CibCore:
         return [LogLine("info", f"{self.node} is {word} the primary CIB manager"), *self._outrank_departed()]
 
     def _modify(self, element: etree._Element, ours: bool, now: float) -> list[Effect]:
-        request = self._transfers.heard(element, Surroundings(self._clock_text(now), groups=self._groups))
-        if self.status and not _renews(request):
+        request = self._transfers.heard(element, RequestContext(self._clock_text(now), groups=self._groups))
+        if self.status and not _replaces_whole_cib(request):
             return self._answer(element, self.status, None) if ours else []
         if request.op == "cib_apply_diff" and self._diffs_to_ignore and not self.primary:
             self._diffs_to_ignore -= 1
@@ -392,7 +394,7 @@ class CibCore:
         # A clock that was set back must not suppress digests until it catches up.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
         with_digest, behind = stale and request.section != "status", self.meetings.behind
-        around = Surroundings(self._clock_text(now), self.primary, with_digest, self._groups, behind)
+        around = RequestContext(self._clock_text(now), self.primary, with_digest, self._groups, behind)
         self._ping_valid = False
         before = CibVersion.of(self.document)
         outcome = self._carry_out(self.document, request, around)
@@ -403,14 +405,14 @@ class CibCore:
             if outcome.patch is not None and element.get("cib_update") == "true":
                 versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
-            if request.is_update and request.brings_whole:
+            if request.is_update and request.is_full_replace:
                 self.meetings.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
             effects += self._activate(element, request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
             level, why = ("warning", outcome.reason) if outcome.reason else ("info", rc_text(outcome.rc))
             effects.append(LogLine(level, f"{text}: {why} ({outcome.rc})"))
-            if request.damaged:
+            if request.has_digest_mismatch:
                 text = f"rejected CIB data from {request.source}: digest mismatch"
                 effects.append(LogLine("warning", text))
         quiet = CallOption.DRYRUN | CallOption.INHIBIT_NOTIFY | CallOption.TRANSACTION
@@ -418,10 +420,12 @@ class CibCore:
             effects += self._notify(element, outcome.rc, outcome.patch)
         # A user who may not request a resync must not trigger one with a patch. The primary's next ping finds
         # differences.
-        if outcome.rc == Rc.DIFF_RESYNC and not acl.needed(self.document, request.user):
+        if outcome.rc == Rc.DIFF_RESYNC and not acl.applies_to(self.document, request.user):
             effects += self._request_resync()
         if request.source == self.node:
-            effects += self._renewals.lifted(element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document)
+            effects += self._renewals.handle_epoch_raised(
+                element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document
+            )
         if outcome.rc == Rc.OLD_DATA:
             effects += self._correct_stale_sender(request)
         if ours:
@@ -430,7 +434,7 @@ class CibCore:
 
     def _activate(self, element: etree._Element, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
         kind = operation_kind(request.op)
-        if _renews(request):
+        if _replaces_whole_cib(request):
             self._diffs_to_ignore = 0
             self.status = 0
         # Even without a local change: Pacemaker 2.1.5 counts some no-op changes, which puts its copy ahead.
@@ -440,7 +444,7 @@ class CibCore:
             self.document, self._digest_of = outcome.document, None
         before, after = CibVersion.of(previous), CibVersion.of(self.document)
         effects = self._follow_term(element, before, after)
-        if request.is_update and request.brings_whole:
+        if request.is_update and request.is_full_replace:
             effects += self._finish_merge(previous, is_replaced=outcome.config_changed)
         elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
             self._is_provisional |= not self._commits.partition.has_majority
@@ -451,8 +455,8 @@ class CibCore:
 
     def _notify(self, element: etree._Element, rc: int, patch: etree._Element) -> list[Effect]:
         """Notify subscribers of a change. Those restricted by ACLs get no content and must query the CIB."""
-        fully, partly = followers(self.clients, self.document, self._groups)
-        told = ((fully, patch), (partly, messages.hint(patch) if partly else patch))
+        fully, partly = group_subscribers(self.clients, self.document, self._groups)
+        told = ((fully, patch), (partly, messages.version_only_patch(patch) if partly else patch))
         return [NotifyClients(names, messages.notification(element, rc, what)) for names, what in told if names]
 
     def _answer(self, request: etree._Element, rc: int, output: etree._Element | None) -> list[Effect]:
@@ -538,7 +542,7 @@ class CibCore:
         sender = request.source
         if (
             request.data is None
-            or not (request.is_update and request.brings_whole)
+            or not (request.is_update and request.is_full_replace)
             or not sender
             or self._is_us(sender)
         ):
@@ -570,13 +574,13 @@ class CibCore:
         """Mark the local CIB as outdated if the peer's configuration was newer when the two nodes met."""
         if ours is None or theirs[:2] <= ours[:2]:
             return []
-        self.meetings.is_newer(sender, theirs)
+        self.meetings.mark_newer(sender, theirs)
         self._transfers.newer_known(theirs)
         effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer: {theirs} there, {ours} here")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message
             self.document = messages.with_version(self.snapshot(), ours)
-            effects += self._notify(message, Rc.OK, messages.beyond(now))
+            effects += self._notify(message, Rc.OK, messages.reload_patch(now))
         return effects
 
     def _ping_reply(self, sender: str, element: etree._Element) -> list[Effect]:
@@ -664,9 +668,9 @@ class CibCore:
         assert self._digest_of is not self.document or self._digest == digest_v2(self.document)
 
 
-def _renews(request: CibRequest) -> bool:
+def _replaces_whole_cib(request: CibRequest) -> bool:
     """Return whether the request replaces or erases the whole CIB."""
-    return request.op == "cib_erase" or request.brings_whole
+    return request.op == "cib_erase" or request.is_full_replace
 
 
 def _options(element: etree._Element) -> CallOption:

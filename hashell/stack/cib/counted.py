@@ -9,12 +9,12 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.document import CallOption, find_section, section_path
-from hashell.model.featureset import TRANSACTIONS, kept_feature_set, knows
+from hashell.model.featureset import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
 from hashell.model.request.edit import find_like
 from hashell.model.version import counter
 
 
-def bring_section(cib: etree._Element, request: etree._Element) -> None:
+def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
     """Wrap a request's new element in its section element if the cluster has an older feature set."""
     section = request.get("cib_section", "")
     options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)
@@ -22,7 +22,7 @@ def bring_section(cib: etree._Element, request: etree._Element) -> None:
     payload = next(request.iterfind("cib_calldata/*"), None)
     if not creates or payload is None or CallOption.XPATH in options or payload.tag in (section, "cib"):
         return
-    if knows(kept_feature_set(cib.get("crm_feature_set")), TRANSACTIONS):
+    if is_feature_set_at_least(effective_feature_set(cib.get("crm_feature_set")), TRANSACTIONS):
         return
     where = find_section(cib, section)
     if (section_path(section) or "").count("/") == 3 and (where is None or find_like(where, payload) is None):

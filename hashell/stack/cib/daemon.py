@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Sequence
 from pathlib import Path
 
 from hashell.model import acl
-from hashell.model.diagnostics import quoted
+from hashell.model.diagnostics import quote_for_log
 from hashell.model.document import CallOption, Rc
 from hashell.model.schema import schema_names
 from hashell.model.sections import HIGHEST_SCHEMA
@@ -21,7 +21,7 @@ from hashell.stack.cib import xpathtrial
 from hashell.stack.cib.core import CibCore
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.savequeue import DiskWriter, report
-from hashell.stack.cib.storage import CibStorage, Folder
+from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.effects import ReplyClient
 from hashell.stack.frame import Daemon
 from hashell.stack.runtime import log_level
@@ -49,7 +49,7 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
 class CibDaemon(Daemon[CibCore]):
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "cib")
-        storage = CibStorage(Folder(settings.cib_dir, _owner(settings)), str(settings.cib_dir))
+        storage = CibStorage(CibDirectory(settings.cib_dir, _owner(settings)), str(settings.cib_dir))
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
         self._writer = DiskWriter(storage, on_result=self._disk_written)
         self._list_discarded = storage.list_discarded
@@ -98,7 +98,7 @@ class CibDaemon(Daemon[CibCore]):
 
     async def _permit(self, user: str, places: Sequence[acl.Place]) -> bool:
         cib = self.core.document
-        if not acl.needed(cib, user):
+        if not acl.applies_to(cib, user):
             return True
         groups = unix_groups(user)
         return all(acl.may_write(cib, user, groups, place) for place in places)
@@ -106,18 +106,18 @@ class CibDaemon(Daemon[CibCore]):
     def request(self, client: Client, request: Request) -> Awaitable[None] | None:
         if request.element.get("cib_op") == "register":
             client.name = request.element.get("cib_clientname") or client.name
-        doubtful = [] if client.privileged else xpathtrial.doubtful(request.element)
+        doubtful = [] if client.privileged else xpathtrial.find_complex_expressions(request.element)
         if doubtful:
             client.account.begin()
             client.keep()
-            return self._try(client, request, doubtful)
+            return self._run_if_affordable(client, request, doubtful)
         return super().request(client, request)
 
-    async def _try(self, client: Client, request: Request, expressions: list[str]) -> None:
+    async def _run_if_affordable(self, client: Client, request: Request, expressions: list[str]) -> None:
         """Execute a request unless its XPath expressions are slow enough to block other clients."""
         try:
             try:
-                affordable = await xpathtrial.affordable(self.core.document, expressions)
+                affordable = await xpathtrial.is_affordable(self.core.document, expressions)
             finally:
                 client.account.end()
             if affordable:
@@ -127,7 +127,7 @@ class CibDaemon(Daemon[CibCore]):
                 "%r: refused an XPath expression from user %s that takes too long: %s",
                 client,
                 client.user,
-                quoted(expressions[0]),
+                quote_for_log(expressions[0]),
             )
             self._answer(client, request, Rc.EINVAL)
         finally:

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from hashell.model.version import CibVersion
 
 
-class Meetings:
+class PeerVersions:
     def __init__(self) -> None:
         self._met: dict[str, CibVersion] = {}  # by peer, the local version when it joined
         self._ahead: dict[str, CibVersion] = {}  # the peer's version, if that was newer
@@ -32,7 +32,7 @@ class Meetings:
         """Return the local CIB version at the time the peer joined, or None if it has left."""
         return self._met.get(peer)
 
-    def is_newer(self, peer: str, version: CibVersion) -> None:
+    def mark_newer(self, peer: str, version: CibVersion) -> None:
         """Record that a peer's CIB has a newer epoch than the local one."""
         self._ahead[peer] = version
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model import patchset
-from hashell.model.document import shallow
+from hashell.model.document import shallow_copy
 from hashell.model.version import CibVersion
 from hashell.stack.effects import Effect, LogLine, SendPeer
 from hashell.stack.wire.cib import messages
@@ -22,17 +22,17 @@ _ATTEMPTS = 20
 
 
 @dataclass(slots=True)
-class _Renewal:
+class _Resync:
     sent: CibVersion  # version last sent
     above: CibVersion  # version to raise the local CIB to
     attempts: int = _ATTEMPTS
 
 
-class Renewals:
+class LegacyResyncs:
     """Tracks the outdated peers that must still accept the local CIB."""
 
     def __init__(self) -> None:
-        self._peers: dict[str, _Renewal] = {}
+        self._peers: dict[str, _Resync] = {}
 
     def __contains__(self, peer: str) -> bool:
         return peer in self._peers
@@ -42,7 +42,7 @@ class Renewals:
 
     def begin(self, peer: str, cib: etree._Element) -> list[Effect]:
         version = CibVersion.of(cib)
-        self._peers[peer] = _Renewal(version, version)
+        self._peers[peer] = _Resync(version, version)
         return [LogLine("info", f"the CIB of {peer} is older than ours, {version}: sending ours"), *_send(peer, cib)]
 
     def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
@@ -52,24 +52,24 @@ class Renewals:
             self.forget(peer)
             return []
         renewal.above = theirs._replace(epoch=theirs.epoch + _LEAD, num_updates=0)
-        return self._lift(peer, cib)
+        return self._raise_epoch(peer, cib)
 
-    def lifted(self, peer: str, rc: int, cib: etree._Element) -> list[Effect]:
+    def handle_epoch_raised(self, peer: str, rc: int, cib: etree._Element) -> list[Effect]:
         """Resend the CIB after its epoch was raised, or retry raising it if another change came first."""
         if peer not in self._peers:
             return []
         if rc:
-            return self._lift(peer, cib)
+            return self._raise_epoch(peer, cib)
         self._peers[peer].sent = CibVersion.of(cib)
         return _send(peer, cib)
 
-    def _lift(self, peer: str, cib: etree._Element) -> list[Effect]:
+    def _raise_epoch(self, peer: str, cib: etree._Element) -> list[Effect]:
         renewal = self._peers[peer]
         renewal.attempts -= 1
         if not renewal.attempts:
             self.forget(peer)
             return [LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting our copy as older")]
-        patch = patchset.create(shallow(cib), messages.with_version(shallow(cib), renewal.above))
+        patch = patchset.create(shallow_copy(cib), messages.with_version(shallow_copy(cib), renewal.above))
         request = messages.command("cib_apply_diff", data=patch)
         request.set(messages.LIFTED_FOR, peer)
         return [SendPeer(request, None)]

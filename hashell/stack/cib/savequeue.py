@@ -14,7 +14,7 @@ from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.document import copy_tree
 from hashell.model.version import CibVersion
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
-from hashell.stack.faults import tell_failure
+from hashell.stack.faults import report_task_failure
 from hashell.stack.runtime import log_level
 
 #: Seconds until a write that failed is tried again.
@@ -56,7 +56,7 @@ class DiskWriter:
         self._wake.set()
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
-            self._task.add_done_callback(tell_failure)
+            self._task.add_done_callback(report_task_failure)
 
     async def _work(self) -> None:
         while self._waiting is not None:
@@ -70,7 +70,7 @@ class DiskWriter:
             if not error:
                 del self._discarded[: len(discarded)]
             self._on_result(serial, error)
-            if self._written(notes, CibVersion.of(document)) or self._finishing:
+            if self._log_result(notes, CibVersion.of(document)) or self._finishing:
                 continue
             if self._waiting is None:
                 self._waiting = document
@@ -78,7 +78,7 @@ class DiskWriter:
                 async with asyncio.timeout(self._retry):
                     await self._wake.wait()
 
-    def _written(self, notes: list[Diagnostic], version: CibVersion) -> bool:
+    def _log_result(self, notes: list[Diagnostic], version: CibVersion) -> bool:
         """Log a write's diagnostics, reporting a persistent failure only once, and return whether it succeeded."""
         failed = any(isinstance(note, CibNotWritten) for note in notes)
         if not (failed and self._failing):

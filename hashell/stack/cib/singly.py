@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.document import CallOption, copy_tree
-from hashell.model.featureset import TRANSACTIONS, kept_feature_set, knows
+from hashell.model.featureset import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
 from hashell.model.request.apply import CibRequest
 from hashell.model.version import counter
 
@@ -13,13 +13,13 @@ from hashell.model.version import counter
 _ASKED_BY = ("cib_clientid", "cib_clientname", "acl_target", "cib_user", "src")
 
 
-def are_needed(cib: etree._Element, request: etree._Element) -> bool:
+def needs_splitting(cib: etree._Element, request: etree._Element) -> bool:
     """Return whether the request is a transaction that the cluster's feature set does not support."""
-    kept = kept_feature_set(cib.get("crm_feature_set"))
-    return request.get("cib_op") == "cib_commit_transact" and not knows(kept, TRANSACTIONS)
+    kept = effective_feature_set(cib.get("crm_feature_set"))
+    return request.get("cib_op") == "cib_commit_transact" and not is_feature_set_at_least(kept, TRANSACTIONS)
 
 
-def commands(request: etree._Element) -> list[etree._Element]:
+def extract_commands(request: etree._Element) -> list[etree._Element]:
     """Return a transaction's commands as separate requests from the same client. Only the last gets a reply.
 
     They must be exactly the commands that `perform` would run, because its dry run decides whether they are sent.

@@ -23,9 +23,9 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.digest import digest_v1, digest_v2
 from hashell.model.document import Rc, copy_tree, empty_cib, strip_text
-from hashell.model.featureset import of_schema
-from hashell.model.readable import fault
-from hashell.model.schema import problems
+from hashell.model.featureset import feature_set_for_schema
+from hashell.model.readable import find_limit_violation
+from hashell.model.schema import find_cib_problems
 from hashell.model.sections import HIGHEST_SCHEMA
 from hashell.model.version import COUNTERS, CibVersion
 from hashell.model.xmltext import parse, pretty
@@ -114,7 +114,7 @@ class FileLayer(Protocol):
     def sync(self) -> None: ...
 
 
-class Folder:
+class CibDirectory:
     """A FileLayer on a real directory, created with mode 0750. Files belong to `owner` (uid, gid) if given."""
 
     def __init__(self, path: Path, owner: tuple[int, int] | None = None) -> None:
@@ -168,7 +168,7 @@ class Folder:
 
 
 @dataclass(slots=True)
-class Loaded:
+class LoadedCib:
     """A CIB loaded from disk. `status` is 0, or -203 if the document violates its schema."""
 
     document: etree._Element
@@ -177,7 +177,7 @@ class Loaded:
     is_provisional: bool = False
 
 
-class Untouched:
+class ReadOnlyCibDirectory:
     """A read-only FileLayer for inspecting a CIB directory."""
 
     def __init__(self, folder: Path) -> None:
@@ -217,32 +217,32 @@ class CibStorage:
 
     # -- loading ---------------------------------------------------------------------------------------------
 
-    def load(self, schema: str = HIGHEST_SCHEMA) -> Loaded:
+    def load(self, schema: str = HIGHEST_SCHEMA) -> LoadedCib:
         """Load the newest usable CIB, with an empty status, all version counters and no dc-uuid. Never raises.
 
         If there is none, return an empty CIB with `schema`.
         """
         notes: list[Diagnostic] = []
-        document, source = self._live(notes)
+        document, source = self._load_live(notes)
         if document is None:
-            document, source = self._backup(notes)
+            document, source = self._load_backup(notes)
         if document is None:
             notes.append(CibStartsEmpty(file=self._where or "the CIB directory"))
             document = empty_cib(schema)
-            document.set("crm_feature_set", of_schema(schema))
+            document.set("crm_feature_set", feature_set_for_schema(schema))
         _prepare(document)
-        wrong = [p for p in problems(document) if p.severity is Severity.ERROR]
+        wrong = [p for p in find_cib_problems(document) if p.severity is Severity.ERROR]
         if wrong:
             notes.append(CibNotValid(file=self._path(source), reason=wrong[0].text()))
-        return Loaded(document, Rc.SCHEMA_VALIDATION if wrong else 0, notes, _PROVISIONAL in self._names())
+        return LoadedCib(document, Rc.SCHEMA_VALIDATION if wrong else 0, notes, _PROVISIONAL in self._names())
 
-    def _live(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
+    def _load_live(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
         try:
             data = self._files.read(_LIVE)
         except FileNotFoundError:
             return None, _LIVE
         except OSError as error:
-            notes.append(self._aside(f"cannot be read: {error.strerror}"))
+            notes.append(self._set_aside(f"cannot be read: {error.strerror}"))
             return None, _LIVE
         document, reason = _parse(data)
         if document is not None:
@@ -251,7 +251,7 @@ class CibStorage:
             if wanted in (None, digest) or self._adopt_signature(digest):
                 return document, _LIVE
             reason = "its digest is not the one in cib.xml.sig"
-        notes.append(self._aside(reason))
+        notes.append(self._set_aside(reason))
         return None, _LIVE
 
     def _adopt_signature(self, digest: str) -> bool:
@@ -264,7 +264,7 @@ class CibStorage:
                 return True
         return False
 
-    def _aside(self, reason: str) -> CibFileSetAside:
+    def _set_aside(self, reason: str) -> CibFileSetAside:
         names = self._names()
         number = next(n for n in range(len(names) + 1) if f"cib.auto.{n:06d}" not in names)
         kept = f"cib.auto.{number:06d}"
@@ -275,7 +275,7 @@ class CibStorage:
             self._files.sync()
         return CibFileSetAside(file=self._path(_LIVE), reason=reason, kept=self._path(kept))
 
-    def _backup(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
+    def _load_backup(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
         candidates = [n for n in self._names() if n.startswith("cib-") and not n.endswith(".sig")]
         candidates.sort(key=self._age)
         for name in candidates:
@@ -409,7 +409,7 @@ class CibStorage:
         if document is None or (wanted is not None and wanted != digest_v1(document)):
             if document is not None and self._adopt_signature(digest_v1(document)):
                 return
-            notes.append(self._aside(reason or "it was changed while the cluster was running"))
+            notes.append(self._set_aside(reason or "it was changed while the cluster was running"))
 
     def _rotate(self) -> None:
         if _LIVE not in self._names():
@@ -447,7 +447,7 @@ def _parse(data: bytes) -> tuple[etree._Element | None, str]:
         return None, f"line {error.lineno}: {error.msg}"
     if document.tag != "cib":
         return None, f"its root element is <{document.tag}>, not <cib>"
-    if reason := fault(document):
+    if reason := find_limit_violation(document):
         return None, reason
     return document, ""
 

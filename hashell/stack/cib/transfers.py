@@ -15,9 +15,9 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.document import copy_tree, shallow
-from hashell.model.request.apply import CibRequest, Surroundings
-from hashell.model.request.status import carry_out
+from hashell.model.document import copy_tree, shallow_copy
+from hashell.model.request.apply import CibRequest, RequestContext
+from hashell.model.request.status import execute_request
 from hashell.model.version import CibVersion
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
@@ -29,13 +29,13 @@ _KEPT_WHOLE = 4
 
 
 @dataclass(frozen=True, slots=True)
-class _Place:
+class _ExpectedCopy:
     changes: int  # number of changes buffered before the announcement
     least: CibVersion  # a copy with a lower version is outdated
 
 
 @dataclass(frozen=True, slots=True)
-class _Due:
+class _OutgoingCopy:
     request: etree._Element
     requester: str
     to: str | None
@@ -47,24 +47,26 @@ class Transfers:
     def __init__(self, node: str) -> None:
         self._node = node
         self._number = 0
-        self._due: dict[str, _Due] = {}  #: our own by their numbers, until the announcement is back
-        self._expected: dict[tuple[str | None, str | None], _Place] = {}  #: by sender and number
+        self._due: dict[str, _OutgoingCopy] = {}  #: our own by their numbers, until the announcement is back
+        self._expected: dict[tuple[str | None, str | None], _ExpectedCopy] = {}  #: by sender and number
         self._changes: list[CibRequest] = []
 
     def begin(self, request: etree._Element, requester: str, to: str | None) -> SendPeer:
         """Announce a CIB transfer to peer `to`, or to all peers, in reply to a request from `requester`."""
         self._number += 1
-        self._due[str(self._number)] = _Due(shallow(request), requester, to)
+        self._due[str(self._number)] = _OutgoingCopy(shallow_copy(request), requester, to)
         return SendPeer(messages.announcement(str(self._number), to), None)
 
-    def announced(self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool) -> list[Effect]:
+    def handle_announcement(
+        self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool
+    ) -> list[Effect]:
         """Handle a transfer announcement: start recording changes as the receiver, or send `cib` as the sender.
 
         `behind` means that a newer CIB than `cib` is known.
         """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
-            self._expected[sender, number] = _Place(len(self._changes), CibVersion.of(cib))
+            self._expected[sender, number] = _ExpectedCopy(len(self._changes), CibVersion.of(cib))
             self._limit()
         due = self._due.pop(number, None) if sender.lower() == self._node.lower() else None
         if due is None:
@@ -75,7 +77,7 @@ class Transfers:
             copy.set(messages.COPY_OLD, "true")
         return [SendPeer(copy, due.to)]
 
-    def keep_of(self, senders: Collection[str]) -> None:
+    def retain_senders(self, senders: Collection[str]) -> None:
         """Keep replay data only for `senders`, which are known to have seen the same changes as this node."""
         self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
         if not self._expected:
@@ -86,7 +88,7 @@ class Transfers:
         least = version._replace(num_updates=0)
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
-    def heard(self, element: etree._Element, around: Surroundings) -> CibRequest:
+    def heard(self, element: etree._Element, around: RequestContext) -> CibRequest:
         """Return the request to execute for a change, after replaying missed changes if it is a full copy.
 
         The request is also recorded for the copies that are still expected.
@@ -94,7 +96,7 @@ class Transfers:
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)
         if place is not None and element.get(messages.COPY_OLD) is None:
-            request = self._caught_up(request, place, around)
+            request = self._replay_changes(request, place, around)
         if self._expected:
             self._changes.append(replace(request, data=None if request.data is None else copy_tree(request.data)))
             self._limit()
@@ -102,21 +104,21 @@ class Transfers:
             self._changes.clear()
         return request
 
-    def _caught_up(self, copy: CibRequest, place: _Place, around: Surroundings) -> CibRequest:
+    def _replay_changes(self, copy: CibRequest, place: _ExpectedCopy, around: RequestContext) -> CibRequest:
         changes = self._changes[place.changes :]
-        if not changes or copy.data is None or not copy.brings_whole or copy.damaged:
+        if not changes or copy.data is None or not copy.is_full_replace or copy.has_digest_mismatch:
             return copy
         if CibVersion.of(copy.data) < place.least:
             return copy
         cib = copy_tree(copy.data)
         for change in changes:
-            cib = carry_out(cib, change, around).document
+            cib = execute_request(cib, change, around).document
         return replace(copy, data=cib, digest=None)
 
     def _limit(self) -> None:
-        whole = sum(change.brings_whole for change in self._changes)
+        whole = sum(change.is_full_replace for change in self._changes)
         if len(self._expected) + len(self._changes) > _KEPT or whole > _KEPT_WHOLE:
-            self.keep_of(())
+            self.retain_senders(())
 
     def check_invariants(self) -> None:
         assert all(place.changes <= len(self._changes) for place in self._expected.values())

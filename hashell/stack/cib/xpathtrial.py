@@ -21,8 +21,8 @@ from hashell.model.version import counter
 
 # CPU time limit for the expressions of one request.
 SECONDS = 1
-_PATIENCE = 60
-_LOOK_SECONDS = 0.01
+_WALL_CLOCK_LIMIT = 60
+_POLL_SECONDS = 0.01
 _CONDITION = r"""\s*@[\w-]+\s*(?:=\s*(?:'[^']*'|"[^"]*")\s*)?"""
 _STEP = rf"//?(?:@?[\w-]+|\*)(?:\[(?:\d+|{_CONDITION}(?:(?:and|or){_CONDITION})*)\])*"
 _PLAIN = re.compile(rf"(?:{_STEP}){{1,12}}")
@@ -31,7 +31,7 @@ _LONGEST_PLAIN = 1000
 log = logging.getLogger(__name__)
 
 
-def doubtful(request: etree._Element) -> list[str]:
+def find_complex_expressions(request: etree._Element) -> list[str]:
     """Return the XPath expressions in a request or transaction that are more complex than a simple path."""
     found = []
     for command in requests_in(request):
@@ -48,7 +48,7 @@ def _is_plain(expression: str) -> bool:
     return short and expression.count("*") <= 1 and _PLAIN.fullmatch(expression) is not None
 
 
-async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
+async def is_affordable(cib: etree._Element, expressions: list[str]) -> bool:
     """Return whether the expressions finish within the CPU limit on this CIB. Invalid ones finish at once.
 
     Returns False if no child process can be created.
@@ -64,7 +64,7 @@ async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
             # Inherited listening and client sockets would otherwise outlive the daemon.
             os.closerange(0, os.sysconf("SC_OPEN_MAX"))
             signal.signal(signal.SIGALRM, signal.SIG_DFL)
-            signal.alarm(_PATIENCE)
+            signal.alarm(_WALL_CLOCK_LIMIT)
             resource.setrlimit(resource.RLIMIT_CPU, (SECONDS, SECONDS))
             for expression in expressions:
                 with contextlib.suppress(ValueError):
@@ -76,4 +76,4 @@ async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
         ended, status = os.waitpid(pid, os.WNOHANG)
         if ended:
             return status == 0
-        await asyncio.sleep(_LOOK_SECONDS)
+        await asyncio.sleep(_POLL_SECONDS)

@@ -17,19 +17,19 @@ _QUORUM: Final = tuple(
 _DEFAULTS: Final = {"totem.transport": "knet"}
 
 
-class Kept(NamedTuple):
+class RestartKeys(NamedTuple):
     """Changed keys that need a restart: of all nodes at once (`together`), or a rolling one (`singly`)."""
 
     together: list[str]
     singly: list[str]
 
 
-def is_kept(key: str) -> bool:
+def is_restart_only(key: str) -> bool:
     """Return whether cmap keeps this key's old value after a reload, as it does in Corosync."""
     return key in _TOTEM or key.startswith("system.")
 
 
-def kept(before: str, text: str) -> Kept:
+def find_restart_keys(before: str, text: str) -> RestartKeys:
     """Return the keys that differ between the files `before` and `text` and need a restart.
 
     Only knet can change its port at runtime.
@@ -38,16 +38,16 @@ def kept(before: str, text: str) -> Kept:
     paths = {f"{section.path}.{key}": None for one in (old, new) for section in one.sections() for key in section.keys}
     changed = [path for path in paths if _values(old, path) != _values(new, path)]
     splits = (*_SPLITS, _PORT) if old.value("totem.transport", "knet") != "knet" else _SPLITS
-    others = [path for path in changed if (is_kept(path) or path in _QUORUM) and path not in splits]
-    return Kept([path for path in changed if path in splits], others)
+    others = [path for path in changed if (is_restart_only(path) or path in _QUORUM) and path not in splits]
+    return RestartKeys([path for path in changed if path in splits], others)
 
 
 def _values(conf: CorosyncText, path: str) -> list[str]:
     return conf.get(path) or [_DEFAULTS.get(path, "")]
 
 
-def still_kept(running: Mapping[str, object], text: str) -> Kept:
+def find_pending_restart_keys(running: Mapping[str, object], text: str) -> RestartKeys:
     """Return the restart-only `totem.` keys whose running cmap values differ from the file `text`."""
     conf = CorosyncText(text)
     changed = [key for key in _TOTEM if str(running.get(key, _DEFAULTS.get(key, ""))) != _values(conf, key)[0]]
-    return Kept([key for key in changed if key in _SPLITS], [key for key in changed if key not in _SPLITS])
+    return RestartKeys([key for key in changed if key in _SPLITS], [key for key in changed if key not in _SPLITS])

@@ -127,5 +127,5 @@ class ChangeRefused(ConfRule):
     exit_code = ExitCode.ERROR
 
 
-def refused(problem: str, advice: str = "") -> HashellError:
+def change_refused_error(problem: str, advice: str = "") -> HashellError:
     return HashellError(ChangeRefused(problem=problem, advice=advice))

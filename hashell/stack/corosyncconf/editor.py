@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.diagnostics import refused
+from hashell.stack.corosyncconf.diagnostics import change_refused_error
 from hashell.stack.corosyncconf.keys import SECTIONS
 from hashell.stack.corosyncconf.text import MAX_LINKS, CorosyncText, Section
-from hashell.stack.corosyncconf.timing import default_consensus, least_consensus, ping_options
+from hashell.stack.corosyncconf.timing import default_consensus, min_consensus, ping_options
 
 #: Options that belong to a link: its section is totem.interface.
 LINK_OPTIONS = (
@@ -41,12 +41,14 @@ class CorosyncEditor(CorosyncText):
             self._add_section(name.rpartition(".")[0], name.rpartition(".")[2], {})
         sections = self.of(name)
         if not name or not sections:
-            raise refused(
+            raise change_refused_error(
                 f"corosync.conf has no section '{name or path}'",
                 "a path looks like totem.token; `corosync show` shows the file",
             )
         if not 0 <= index < len(sections):
-            raise refused(f"there are {len(sections)} sections {name}", f"the index is from 0 to {len(sections) - 1}")
+            raise change_refused_error(
+                f"there are {len(sections)} sections {name}", f"the index is from 0 to {len(sections) - 1}"
+            )
         self._put(sections[index], key, value)
 
     def _put(self, section: Section, key: str, value: str) -> None:
@@ -71,7 +73,7 @@ class CorosyncEditor(CorosyncText):
         if index < len(sections) and key in sections[index].keys:
             del self.lines[sections[index].keys[key][1]]
 
-    def settle_encryption(self, given: Collection[str]) -> None:
+    def reconcile_encryption(self, given: Collection[str]) -> None:
         """Adjust the other crypto settings to match after the user changed the paths in `given`.
 
         A cipher requires a hash, and both require the knet transport.
@@ -96,7 +98,7 @@ class CorosyncEditor(CorosyncText):
             self._add_section(parent.rpartition(".")[0], parent.rpartition(".")[2], {})
             holders = self.of(parent)
         if not holders:
-            raise refused(f"corosync.conf has no section '{parent}'")
+            raise change_refused_error(f"corosync.conf has no section '{parent}'")
         holder = holders[0]
         line = self.lines[holder.start]
         indent = line[: len(line) - len(line.lstrip())] + "    "
@@ -113,12 +115,12 @@ class CorosyncEditor(CorosyncText):
         """
         known = self.nodes()
         if name in self.names():
-            raise refused(f"node {name} is in the node list already")
+            raise change_refused_error(f"node {name} is in the node list already")
         for one in (address, *further):
             if any(one in node.values() for node in known):
-                raise refused(f"address {one} is in the node list already")
+                raise change_refused_error(f"address {one} is in the node list already")
             if (address, *further).count(one) > 1:
-                raise self._twice(one)
+                raise self._duplicate_address_error(one)
         number = 1 + max([int(n["nodeid"]) for n in known if n.get("nodeid", "").isdigit()], default=0)
         rings = dict(zip((f"ring{link}_addr" for link in self.links() or [0]), (address, *further)))
         self._add_section(
@@ -126,7 +128,7 @@ class CorosyncEditor(CorosyncText):
             "node",
             {**rings, "name": name, "nodeid": str(number), **({"only_ring": "yes"} if only_ring else {})},
         )
-        self._votes()
+        self._update_quorum_settings()
         self._lengthen_consensus()
         return number
 
@@ -135,8 +137,8 @@ class CorosyncEditor(CorosyncText):
         nodes, token, consensus = len(self.names()), self._token(), self.value("totem.consensus")
         if token is None or not (consensus or "0").isdigit():
             return
-        if int(consensus or default_consensus(token)) < least_consensus(token, nodes):
-            self.set("totem.consensus", str(least_consensus(token, nodes)))
+        if int(consensus or default_consensus(token)) < min_consensus(token, nodes):
+            self.set("totem.consensus", str(min_consensus(token, nodes)))
 
     def _token(self) -> int | None:
         """Return the effective token timeout in milliseconds, or None if its settings are not numeric."""
@@ -146,7 +148,7 @@ class CorosyncEditor(CorosyncText):
         token, coefficient = map(int, given)
         return token + max(0, len(self.names()) - 2) * coefficient
 
-    def settle_pings(self) -> None:
+    def ensure_ping_times(self) -> None:
         """Add explicit knet ping times to links that lack them, if the token timeout makes the defaults too short."""
         token = self._token()
         if token is None or self.value("totem.transport", "knet") != "knet":
@@ -161,31 +163,31 @@ class CorosyncEditor(CorosyncText):
         for section, known in zip(self.of("nodelist.node"), self.names()):
             if known == name:
                 self._drop_section(section)
-                self._votes()
+                self._update_quorum_settings()
                 return
-        raise refused(f"node {name} is not in the node list", f"nodes: {' '.join(self.names())}")
+        raise change_refused_error(f"node {name} is not in the node list", f"nodes: {' '.join(self.names())}")
 
     def add_device(self, net: Mapping[str, str], heuristics: Mapping[str, str] | None = None) -> None:
         """Add a quorum device with the options of its server, and its heuristics. Raises HashellError."""
         if self.of("quorum.device"):
-            raise refused(
+            raise change_refused_error(
                 "there is a quorum device in corosync.conf already", "remove it with cluster remove --qdevice"
             )
         self._add_section("quorum", "device", {"model": "net"})
         self._add_section("quorum.device", "net", net)
         if heuristics:
             self._add_section("quorum.device", "heuristics", heuristics)
-        self._votes()
+        self._update_quorum_settings()
 
     def remove_device(self) -> None:
         """Remove the quorum device and adjust the quorum settings. Raises HashellError if there is none."""
         found = self.of("quorum.device")
         if not found:
-            raise refused("there is no quorum device in corosync.conf", "`corosync show` shows the file")
+            raise change_refused_error("there is no quorum device in corosync.conf", "`corosync show` shows the file")
         self._drop_section(found[0])
-        self._votes()
+        self._update_quorum_settings()
 
-    def _votes(self) -> None:
+    def _update_quorum_settings(self) -> None:
         """Update two_node, expected_votes and the quorum device's votes to match the nodelist.
 
         two_node is set only for two nodes without a device. With lms, the device gets one vote fewer than there are
@@ -210,17 +212,17 @@ class CorosyncEditor(CorosyncText):
         """Add a link with an address for every node, and return its number. Raises HashellError."""
         transport = self.value("totem.transport", "knet")
         if transport != "knet":
-            raise refused(
+            raise change_refused_error(
                 f"transport {transport} has one link", f"knet has up to {MAX_LINKS}: corosync set totem.transport knet"
             )
         missing = [name for name in self.names() if name not in addresses]
         if missing:
-            raise refused(f"no address for {', '.join(missing)}", "a link needs an address of every node")
+            raise change_refused_error(f"no address for {', '.join(missing)}", "a link needs an address of every node")
         free = next((n for n in range(MAX_LINKS) if n not in self.links()), None)
         if free is None:
-            raise refused(f"there are {MAX_LINKS} links already, which is the maximum")
+            raise change_refused_error(f"there are {MAX_LINKS} links already, which is the maximum")
         self.update_link(free, addresses, options, new=True)
-        self.settle_pings()
+        self.ensure_ping_times()
         return free
 
     def update_link(
@@ -228,13 +230,13 @@ class CorosyncEditor(CorosyncText):
     ) -> None:
         """Change a link's addresses and options. An empty value removes the option. Raises HashellError."""
         if not new and number not in self.links():
-            raise refused(f"there is no link {number}", f"links: {' '.join(map(str, self.links()))}")
+            raise change_refused_error(f"there is no link {number}", f"links: {' '.join(map(str, self.links()))}")
         self._check(addresses, options)
         for name, address in addresses.items():
             self._put(self.of("nodelist.node")[self.names().index(name)], f"ring{number}_addr", address)
         for address in addresses.values():
             if address in self.shared_addresses():
-                raise self._twice(address)
+                raise self._duplicate_address_error(address)
         if options and self._interface(number) is None:
             self._add_section("totem", "interface", {"linknumber": str(number)})
         for key, value in options.items():
@@ -245,26 +247,26 @@ class CorosyncEditor(CorosyncText):
                 del self.lines[section.keys[key][1]]
 
     @staticmethod
-    def _twice(address: str) -> HashellError:
-        return refused(
+    def _duplicate_address_error(address: str) -> HashellError:
+        return change_refused_error(
             f"{address} would be the address of two links or nodes", "each link needs its own address on each node"
         )
 
     def _check(self, addresses: Mapping[str, str], options: Mapping[str, str]) -> None:
         for name in addresses:
             if name not in self.names():
-                raise refused(f"node {name} is not in the node list", f"nodes: {' '.join(self.names())}")
+                raise change_refused_error(f"node {name} is not in the node list", f"nodes: {' '.join(self.names())}")
         for key in options:
             if key not in LINK_OPTIONS:
-                raise refused(f"a link has no option {key}", f"options: {' '.join(LINK_OPTIONS)}")
+                raise change_refused_error(f"a link has no option {key}", f"options: {' '.join(LINK_OPTIONS)}")
 
     def remove_link(self, number: int) -> None:
         """Remove a link's addresses and options. Raises HashellError if it does not exist or is the only link."""
         links = self.links()
         if number not in links:
-            raise refused(f"there is no link {number}", f"links: {' '.join(map(str, links))}")
+            raise change_refused_error(f"there is no link {number}", f"links: {' '.join(map(str, links))}")
         if len(links) == 1:
-            raise refused(f"link {number} is the only one", "the cluster needs at least one link")
+            raise change_refused_error(f"link {number} is the only one", "the cluster needs at least one link")
         for position, _ in enumerate(self.nodes()):
             self.drop(f"nodelist.node.ring{number}_addr", position)
         section = self._interface(number)

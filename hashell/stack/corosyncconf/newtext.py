@@ -14,7 +14,7 @@ _LOGGING = (
 )
 
 
-def new_text(
+def generate_corosync_conf(
     name: str,
     nodes: Mapping[str, str],
     transport: str = "knet",

@@ -69,7 +69,7 @@ def read_nodes(conf: Conf) -> list[ConfNode]:
         only_ring = conf.text(prefix + "only_ring") == "yes"
         nodes.append(ConfNode(pos, nodeid, conf.text(prefix + "name"), addresses, votes, only_ring))
         pos += 1
-    errors += _rules(conf, nodes)
+    errors += _validate_nodes(conf, nodes)
     if errors:
         raise HashellError(*errors)
     return nodes
@@ -85,7 +85,7 @@ def _address_id(conf: Conf, address: str) -> int:
     return nodeid & 0x7FFFFFFF if conf.text("totem.clear_node_high_bit") == "yes" else nodeid
 
 
-def _rules(conf: Conf, nodes: list[ConfNode]) -> list[Diagnostic]:
+def _validate_nodes(conf: Conf, nodes: list[ConfNode]) -> list[Diagnostic]:
     errors: list[Diagnostic] = []
 
     def broken(node: ConfNode, key: str, problem: str, advice: str) -> None:

@@ -117,13 +117,13 @@ def is_open(transport: str, secauth: str, digest: str) -> bool:
     return digest == "none" if digest else secauth != "on"
 
 
-def cluster_in(conf: str) -> CorosyncText | None:
+def parse_configured_cluster(conf: str) -> CorosyncText | None:
     """Parse a corosync.conf, or return None if it has only loopback nodes, like a distribution's sample file."""
     text = CorosyncText(conf)
-    return None if all(_loopback(node.get("ring0_addr", "")) for node in text.nodes()) else text
+    return None if all(_is_loopback(node.get("ring0_addr", "")) for node in text.nodes()) else text
 
 
-def _loopback(address: str) -> bool:
+def _is_loopback(address: str) -> bool:
     try:
         return ip_address(address).is_loopback
     except ValueError:

@@ -11,12 +11,12 @@ from math import ceil
 
 from hashell.model.timing import compute_grace
 
-CALM = 300  # a new cluster's token timeout on hosts with low scheduling latency
-SAFE = 1000  # a new cluster's token timeout on other hosts
-LEAST_PONG = 200  # the minimum knet_ping_timeout; Corosync does not start with less
+FAST_TOKEN_MS = 300  # a new cluster's token timeout on hosts with low scheduling latency
+SAFE_TOKEN_MS = 1000  # a new cluster's token timeout on other hosts
+MIN_PING_TIMEOUT_MS = 200  # the minimum knet_ping_timeout; Corosync does not start with less
 
 
-def least_consensus(token: float, nodes: int) -> int:
+def min_consensus(token: float, nodes: int) -> int:
     """Return the shortest consensus timeout with which no member excludes a node that may still be active."""
     return ceil(round(token + 1000 * compute_grace(token / 1000, nodes), 6))
 
@@ -25,15 +25,15 @@ def default_consensus(token: int) -> int:
     return int(1.2 * token)
 
 
-def new_lines(token: int, nodes: int) -> list[str]:
+def totem_timing_lines(token: int, nodes: int) -> list[str]:
     """Return a new cluster's totem timing lines, with a token timeout that does not grow with the node count."""
-    least = least_consensus(token, nodes)
+    least = min_consensus(token, nodes)
     longer = [f"consensus: {least}"] if default_consensus(token) < least else []
     return [f"token: {token}", "token_coefficient: 0", *longer]
 
 
 def ping_options(token: int) -> dict[str, str]:
     """Return explicit knet ping options if the defaults derived from the token timeout are too short, else {}."""
-    if token // 2 >= LEAST_PONG:
+    if token // 2 >= MIN_PING_TIMEOUT_MS:
         return {}
-    return {"knet_ping_interval": str(LEAST_PONG // 2), "knet_ping_timeout": str(LEAST_PONG)}
+    return {"knet_ping_interval": str(MIN_PING_TIMEOUT_MS // 2), "knet_ping_timeout": str(MIN_PING_TIMEOUT_MS)}

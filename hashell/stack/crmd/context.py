@@ -12,10 +12,10 @@ from typing import Any, NamedTuple
 
 from lxml import etree
 
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.document import CallOption
 from hashell.model.events import Event
-from hashell.model.featureset import TIMES, kept_feature_set, knows, with_flags
+from hashell.model.featureset import TIMES, downgrade_node_states, effective_feature_set, is_feature_set_at_least
 from hashell.model.version import FEATURE_SET, feature_set_compatible
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
@@ -76,7 +76,7 @@ class Context:
         self.ring_id = ""
         self.silent: frozenset[int] = frozenset()  # lost nodes whose fencing lease has expired
         self.leases = False  # the membership daemon grants fencing leases
-        self.questions = Questions()
+        self.questions = SchedulerInputPreparer()
         self.unwritten = UnwrittenAttributes()
         self.held = ""  # reference of the message to ourselves that must return before actions resume, or ''
         self.held_since = 0.0
@@ -93,15 +93,15 @@ class Context:
 
     def keep(self, told: str | None) -> None:
         """Adopt the feature set that the CIB or the DC specifies."""
-        kept = kept_feature_set(told)
+        kept = effective_feature_set(told)
         if kept != self.kept:
             self.log("notice", f"cluster feature set is now {kept}")
             self.kept = kept
 
     def fit(self, element: etree._Element) -> None:
         """Convert the node states in `element` to a format that all cluster nodes support."""
-        if not knows(self.kept, TIMES):
-            with_flags(element)
+        if not is_feature_set_at_least(self.kept, TIMES):
+            downgrade_node_states(element)
 
     def emit(self, effect: Effect) -> None:
         if isinstance(effect, SetTimer):
@@ -120,7 +120,7 @@ class Context:
     @property
     def counted_silent(self) -> frozenset[int]:
         """The lost nodes whose expired lease the DC may rely on: none unless all its peers support leases."""
-        return self.silent if self.peers.all_take_orders() else frozenset()
+        return self.silent if self.peers.all_support_plans() else frozenset()
 
     def is_silent(self, name: str) -> bool:
         """Return whether the DC may rely on the node's lease having expired."""
@@ -138,7 +138,7 @@ class Context:
         remote = self.remote(node_id or name)
         return NodeIdentity(remote.name, remote.name) if remote is not None else None
 
-    def once_heard(self, action: Callable[[], None]) -> None:
+    def run_when_confirmed(self, action: Callable[[], None]) -> None:
         """Run the action now or, after a pause of this process, once the membership is confirmed."""
         if self.held:
             self._put_off.append(action)
@@ -249,6 +249,6 @@ class Context:
         self.emit(SendEvent(message.get("crm_sys_to", ""), message))
 
 
-def compatible(dc: str | None, joiner: str | None) -> bool:
+def can_join_dc(dc: str | None, joiner: str | None) -> bool:
     """Return whether a node with feature set `joiner` may join a DC with `dc` (docs/reference/daemons.md 1.4)."""
     return feature_set_compatible(dc or "", joiner or "")

@@ -22,7 +22,7 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.featureset import TRANSACTIONS, knows, told_by
+from hashell.model.featureset import TRANSACTIONS, feature_set_in_patch, is_feature_set_at_least
 from hashell.model.operation import Operation
 from hashell.model.operation.evidence import find_new_failures, read_failure
 from hashell.model.values import integer_of
@@ -42,7 +42,7 @@ from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
-from hashell.stack.crmd.join.dc import AGAIN_TIMER, HISTORY_REPLACED
+from hashell.stack.crmd.join.dc import HISTORY_REPLACED, JOIN_RETRY_TIMER
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
@@ -50,9 +50,9 @@ from hashell.stack.crmd.remote.connection import Connection
 from hashell.stack.crmd.scheduler.invoke import RETRY_TIMER
 from hashell.stack.crmd.statemachine import SHUTDOWN_REQUEST_TIMER, StateMachine
 from hashell.stack.crmd.transition.aborts import (
-    brings_attributes,
-    findings,
-    forgotten,
+    analyze_diff,
+    creates_attributes,
+    removes_nodes,
     touches,
     touches_history,
     wipes_attributes,
@@ -132,21 +132,21 @@ class Controller(StateMachine):
         self._turn(now)
         before = self.ctx.peers.active_names()
         self.members.cpg(members, fallen, resumed)
-        self._look_who_came(before)
+        self._detect_rejoin(before)
         self.standing.look()
         self.startup.try_started()
         self._shorten_wait()
         return self._finish()
 
-    def _look_who_came(self, before: list[str]) -> None:
+    def _detect_rejoin(self, before: list[str]) -> None:
         came = set(self.ctx.peers.active_names()) - {*before, self.ctx.name}
         if 2 * len(came) > len(self.ctx.peers.all()):
-            self.lease_recovery.returned()
+            self.lease_recovery.await_lease_state()
 
     def node_list(self, nodes: Sequence[Member], now: float) -> list[Effect]:
         """Handle a change to the node list in corosync.conf."""
         self._turn(now)
-        self.ctx.peers.listed(nodes)
+        self.ctx.peers.set_node_list(nodes)
         self._shorten_wait()
         return self._finish()
 
@@ -156,7 +156,7 @@ class Controller(StateMachine):
         before = self.ctx.peers.active_names()
         self.members.quorum(quorate, ring_id, members)
         self.standing.ring_changed()
-        self._look_who_came(before)
+        self._detect_rejoin(before)
         self.startup.try_started()
         self._shorten_wait()
         return self._finish()
@@ -166,7 +166,7 @@ class Controller(StateMachine):
         self._turn(now)
         self.ctx.leases = state in (HELD, MUTED)
         self.members.silence(silent)
-        self.standing.leases_told()
+        self.standing.note_lease_state()
         self.belated.look()
         self.preparation.settle()
         self.lease_recovery.told(state == MUTED and self.ctx.have_quorum)
@@ -194,7 +194,7 @@ class Controller(StateMachine):
             return self._finish()
         if notification.get("cib_op") == "cib_modify":
             self._log_failures(diff)
-        if kept := told_by(diff):
+        if kept := feature_set_in_patch(diff):
             self.ctx.keep(kept)
         if touches(diff, "configuration"):
             self.startup.read_options()
@@ -207,16 +207,18 @@ class Controller(StateMachine):
         done, state = self.te.graph.complete, self.ctx.state
         if self.te.active and not (done and state not in (State.IDLE, State.TE, State.PE)):
             busy = bool(self.te.graph.pending())
-            self.results.take(findings(diff, self._expected_down, busy=busy))
+            self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
         own = str(self.ctx.node_id)
         # The CIB of a returning node may hold our attributes from before we restarted.
-        brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and brings_attributes(diff, own)
+        brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and creates_attributes(diff, own)
         if (brought or wipes_attributes(diff, own)) and not self.ctx.shutting_down:
             self.ctx.emit(AttrdRefresh(self.ctx.name))
         elif renewed and touches(diff, "status"):
             self.ctx.emit(AttrdRefresh())
-        if self.ctx.is_dc and (renewed and self._status_replaced(notification, diff) or self._forgot_members(diff)):
+        if self.ctx.is_dc and (
+            renewed and self._status_replaced(notification, diff) or self._removes_joined_node(diff)
+        ):
             self.ctx.log("notice", "node entries or states in the CIB were replaced or removed; rejoining all nodes")
             self.ctx.raise_input("ELECTION")
         return self._finish()
@@ -234,7 +236,7 @@ class Controller(StateMachine):
     def cib_saw_leave(self, node_ids: list[int], version: str, now: float) -> list[Effect]:
         """Record the CIB version at which the CIB manager saw these nodes leave the membership."""
         self._turn(now)
-        self.standing.left_at(node_ids, version)
+        self.standing.record_loss(node_ids, version)
         self.belated.look()
         return self._finish()
 
@@ -306,33 +308,33 @@ class Controller(StateMachine):
 
     def remote_connected(self, node: str, number: int, uptime: float, start_state: str, now: float) -> list[Effect]:
         """Handle a successful connection to a remote node whose executor has run for `uptime` seconds."""
-        return self._of_connection(node, now, lambda found: found.connected(number, uptime, start_state))
+        return self._dispatch_to_connection(node, now, lambda found: found.connected(number, uptime, start_state))
 
     def remote_refused(self, node: str, number: int, reason: str, hopeless: bool, now: float) -> list[Effect]:
         """Handle a failed attempt to connect to a remote node; `hopeless` means that a retry would fail too."""
-        return self._of_connection(node, now, lambda found: found.refused(number, reason, hopeless=hopeless))
+        return self._dispatch_to_connection(node, now, lambda found: found.refused(number, reason, hopeless=hopeless))
 
     def remote_listens(self, node: str, number: int, listens: bool, now: float) -> list[Effect]:
         """Handle the result of checking a remote node's port after connection attempt `number` failed."""
-        return self._of_connection(node, now, lambda found: found.listens(number, listens))
+        return self._dispatch_to_connection(node, now, lambda found: found.listens(number, listens))
 
     def remote_lost(self, node: str, number: int, reason: str, now: float) -> list[Effect]:
         """Handle the unexpected loss of connection `number` to a remote node."""
-        return self._of_connection(node, now, lambda found: found.lost(number, reason))
+        return self._dispatch_to_connection(node, now, lambda found: found.lost(number, reason))
 
     def remote_poked(self, node: str, now: float) -> list[Effect]:
         """Handle a remote node's reply to a keepalive."""
-        return self._of_connection(node, now, lambda found: found.poked())
+        return self._dispatch_to_connection(node, now, lambda found: found.poked())
 
     def remote_taken_over(self, node: str, now: float) -> list[Effect]:
         """Handle a remote node's notification that another client has connected to it."""
-        return self._of_connection(node, now, lambda found: found.taken_over())
+        return self._dispatch_to_connection(node, now, lambda found: found.taken_over())
 
     def remote_wants_to_stop(self, node: str, now: float) -> list[Effect]:
         """Handle a remote node's shutdown request."""
-        return self._of_connection(node, now, lambda found: self.hosting.wants_to_stop(found.name))
+        return self._dispatch_to_connection(node, now, lambda found: self.hosting.wants_to_stop(found.name))
 
-    def _of_connection(self, node: str, now: float, tell: Callable[[Connection], None]) -> list[Effect]:
+    def _dispatch_to_connection(self, node: str, now: float, tell: Callable[[Connection], None]) -> list[Effect]:
         self._turn(now)
         if (found := self.hosting.connection(node)) is not None:
             tell(found)
@@ -342,14 +344,14 @@ class Controller(StateMachine):
         """Handle a load measurement of this node; `limit` is its maximum number of parallel jobs."""
         self._turn(now)
         if self.startup.started:
-            self.own_load.measured(NodeLoad(Mode(mode), limit))
+            self.own_load.report_load(NodeLoad(Mode(mode), limit))
         return self._finish()
 
     def watchdog(self, guarded: bool, now: float) -> list[Effect]:
         """Record whether a watchdog would reset this node if its cluster stack hung."""
         self._turn(now)
         self.role.watchdog(guarded)
-        self.unguarded.looked(guarded=guarded)
+        self.unguarded.record_check(guarded=guarded)
         return self._finish()
 
     def stalled(self, seconds: float, now: float) -> list[Effect]:
@@ -390,14 +392,14 @@ class Controller(StateMachine):
 
     def _timers(self) -> dict[str, Callable[[], object]]:
         return {
-            ELECTION_TIMER: lambda: self.members.elected(self.election.timeout()),
-            HOLD_TIMER: self.router.still_held,
+            ELECTION_TIMER: lambda: self.members.apply_election_effects(self.election.timeout()),
+            HOLD_TIMER: self.router.retry_membership_check,
             ANNOUNCE_TIMER: lambda: self.joiner.announce() if self.ctx.state is State.PEN else None,
-            CIB_TIMER: self._give_up_requests,
-            AGAIN_TIMER: self.join.again,
+            CIB_TIMER: self._expire_cib_requests,
+            JOIN_RETRY_TIMER: self.join.again,
             RECORD_TIMER: self.fencing.write_again,
             RETRY_TIMER: self.scheduling.retry,
-            LEASE_RECOVERY_TIMER: self.lease_recovery.no_doubt,
+            LEASE_RECOVERY_TIMER: self.lease_recovery.end_lease_wait,
             REFUSAL_TIMER: self.lrm.start_guard.answer,
             REJOIN_TIMER: self.rejoining.look,
             SHUTDOWN_REQUEST_TIMER: self._verify_shutdown_request,
@@ -411,7 +413,7 @@ class Controller(StateMachine):
             SLOW_REMOTES_TIMER: self.te.check_slow_remotes,
         }
 
-    def _give_up_requests(self) -> None:
+    def _expire_cib_requests(self) -> None:
         if overdue := self.ctx.overdue():
             more = f" (and {len(overdue) - 1} more)" if len(overdue) > 1 else ""
             self.ctx.log("warning", f"CIB request {overdue[0][0]} timed out{more}")
@@ -431,7 +433,9 @@ class Controller(StateMachine):
         The DC uses a transaction, or several updates if some nodes lack transactions. Attribute updates arrive the same
         way and must not match: rewriting our failures after each fail count update would loop forever.
         """
-        by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not knows(self.ctx.kept, TRANSACTIONS)
+        by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not is_feature_set_at_least(
+            self.ctx.kept, TRANSACTIONS
+        )
         replaced = by_dc or notification.get("cib_op") == HISTORY_REPLACED
         return replaced and touches_history(diff, str(self.ctx.node_id))
 
@@ -444,10 +448,10 @@ class Controller(StateMachine):
         own = notification.get("cib_clientname") in CONTROLLER_NAMES
         return not own and touches(diff, "status", "nodes")
 
-    def _forgot_members(self, diff: etree._Element) -> bool:
+    def _removes_joined_node(self, diff: etree._Element) -> bool:
         """Return whether the diff removes a joined node or its state.
 
         The scheduler would then ignore the node and start its resources a second time elsewhere.
         """
         joined = [str(peer.node_id) for peer in self.ctx.peers.all() if peer.phase is JoinPhase.CONFIRMED]
-        return self.ctx.state in (State.IDLE, State.PE, State.TE) and forgotten(diff, joined)
+        return self.ctx.state in (State.IDLE, State.PE, State.TE) and removes_nodes(diff, joined)

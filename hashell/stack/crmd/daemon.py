@@ -20,28 +20,28 @@ from lxml import etree
 
 from hashell.model.acl import SUPERUSERS
 from hashell.model.commandcodes import ExitCode
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
-from hashell.stack.crmd.connections.executor import ExecutorConnection, dated
+from hashell.stack.crmd.connections.executor import ExecutorConnection, add_start_timestamp
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.lease import LeaseConnection
-from hashell.stack.crmd.connections.remotes import News, RemoteConnections
+from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.pulse import Pulse
+from hashell.stack.crmd.pulse import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
-from hashell.stack.effects import AskCib, Effect, FetchMetadata, TellAlerts
+from hashell.stack.effects import AskCib, Effect, FetchMetadata, SendAlert
 from hashell.stack.frame import Daemon, cpu_time
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access import verdicts as access
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
-from hashell.stack.wire.cib.permissions import CibRules
+from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.lrmd.client import LrmdError
@@ -53,8 +53,8 @@ log = logging.getLogger("crmd")
 _CONNECT_WAIT = 60.0
 _LOAD_PERIOD = 30.0
 _WATCHDOG_PERIOD = 5.0
-_HASTE = 0.5
-_DC_VERSION = f"3.0.0-{OUR_MARK}"
+_ERROR_EXIT_FLUSH_TIMEOUT = 0.5
+_DC_VERSION = f"3.0.0-{HASHELL_MARKER}"
 
 
 class ControllerDaemon(Daemon[Controller]):
@@ -63,29 +63,29 @@ class ControllerDaemon(Daemon[Controller]):
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "crmd", clock=time.monotonic)
-        self._pulse = Pulse(time.monotonic())
+        self._pulse = PauseDetector(time.monotonic())
         self._sure_at = 0  # time of the last check for a process pause, in CLOCK_BOOTTIME nanoseconds
-        rules = CibRules(settings, CLIENT_NAME)
+        rules = AclChecker(settings, CLIENT_NAME)
         self.gate = Gate("crmd", rules.permit, lambda: self.link.name)
         self.serve("crmd", gate=self.gate)
         self.cib_manager = self.own(
             CibConnection(
                 settings,
-                self._input(lambda core: core.cib_reply),
-                self._input(lambda core: core.cib_changed),
-                self._input(lambda core: core.cib_saw_leave),
+                self._make_callback(lambda core: core.cib_reply),
+                self._make_callback(lambda core: core.cib_changed),
+                self._make_callback(lambda core: core.cib_saw_leave),
                 lambda: self._lost("the CIB manager"),
             )
         )
         self.own(rules)
-        on_graph = self._input(lambda core: core.scheduler_reply)
+        on_graph = self._make_callback(lambda core: core.scheduler_reply)
         scheduler = self.own(SchedulerConnection(settings, on_graph))
         unhurried = self.own(SchedulerConnection(settings, on_graph, unhurried=True))
         alerter = Alerter(settings, "crmd")
         fencer = self.own(
             FencerConnection(
                 settings,
-                self._input(lambda core: core.fencing_result),
+                self._make_callback(lambda core: core.fencing_result),
                 self._fenced,
                 alerter.tell,
                 lambda token: self.core.fencing.is_wanted(token),
@@ -94,60 +94,60 @@ class ControllerDaemon(Daemon[Controller]):
         self.executor = self.own(
             ExecutorConnection(
                 settings,
-                self._input(lambda core: core.operation_result),
-                self._input(lambda core: core.operation_refused),
-                self._input(lambda core: core.operation_cancelled),
-                self._input(lambda core: core.metadata),
+                self._make_callback(lambda core: core.operation_result),
+                self._make_callback(lambda core: core.operation_refused),
+                self._make_callback(lambda core: core.operation_cancelled),
+                self._make_callback(lambda core: core.metadata),
                 lambda: self._lost("the executor"),
             )
         )
-        self.remotes = self.own(RemoteConnections(settings, self._news_of_remotes()))
+        self.remotes = self.own(RemoteConnections(settings, self._build_remote_callbacks()))
         self.attributes = self.own(AttributesConnection(settings))
         self.own(alerter)
-        self.leases = self.own(LeaseConnection(settings, self._input(lambda core: core.lease)))
+        self.leases = self.own(LeaseConnection(settings, self._make_callback(lambda core: core.lease)))
         self.join("crmd", on_quorum=self._quorum, auto_reap=False)
-        self.actions |= self._to_connections()
+        self.actions |= self._build_connection_handlers()
         self.actions |= {
             fx.InvokeScheduler: lambda asked: (unhurried if asked.unhurried else scheduler).invoke(
                 asked.reference, asked.cib, self.core.ctx.feature_set
             ),
             fx.RequestFencing: fencer.fence,
             fx.OpenIpc: lambda _effect: self.tasks.start(self.listen()),
-            TellAlerts: lambda effect: alerter.tell(effect.event),
+            SendAlert: lambda effect: alerter.tell(effect.event),
         }
 
-    def _to_connections(self) -> dict[type[Effect], Callable[[Any], object]]:
+    def _build_connection_handlers(self) -> dict[type[Effect], Callable[[Any], object]]:
         """Return the handlers for effects that are passed directly to a daemon connection."""
         to_executor = (fx.RegisterResource, fx.UnregisterResource, fx.ExecuteOperation, fx.CancelOperation)
         to_attributes = (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh)
         return {
             AskCib: self.cib_manager.request,
             FetchMetadata: self.executor.metadata,
-            **dict.fromkeys(to_executor, lambda effect: self.executor.do(dated(effect, self._sure_at))),
+            **dict.fromkeys(to_executor, lambda effect: self.executor.do(add_start_timestamp(effect, self._sure_at))),
             fx.ConnectRemote: self.remotes.connect,
             fx.DisconnectRemote: self.remotes.disconnect,
             fx.PokeRemote: self.remotes.poke,
-            fx.LookForRemote: self.remotes.look,
-            fx.TellWatchdogTimeout: self.remotes.tell_watchdog_timeout,
+            fx.CheckRemotePort: self.remotes.look,
+            fx.SendWatchdogTimeout: self.remotes.send_watchdog_timeout,
             fx.AnswerRemoteStop: self.remotes.answer_stop,
             fx.OnRemote: self.remotes.do,
             **dict.fromkeys(to_attributes, self.attributes.do),
             fx.WantLease: lambda effect: self.leases.want(effect.wanted, alone=effect.alone),
-            fx.FallSilent: lambda _effect: self.leases.fall_silent(),
+            fx.BlockVirtualIps: lambda _effect: self.leases.block_virtual_ips(),
         }
 
-    def _news_of_remotes(self) -> News:
-        return News(
-            connected=self._input(lambda core: core.remote_connected),
-            refused=self._input(lambda core: core.remote_refused),
-            listens=self._input(lambda core: core.remote_listens),
-            lost=self._input(lambda core: core.remote_lost),
-            poked=self._input(lambda core: core.remote_poked),
-            taken_over=self._input(lambda core: core.remote_taken_over),
-            wants_to_stop=self._input(lambda core: core.remote_wants_to_stop),
-            result=self._input(lambda core: core.remote_result),
-            order_refused=self._input(lambda core: core.operation_refused),
-            order_cancelled=self._input(lambda core: core.operation_cancelled),
+    def _build_remote_callbacks(self) -> RemoteCallbacks:
+        return RemoteCallbacks(
+            connected=self._make_callback(lambda core: core.remote_connected),
+            refused=self._make_callback(lambda core: core.remote_refused),
+            listens=self._make_callback(lambda core: core.remote_listens),
+            lost=self._make_callback(lambda core: core.remote_lost),
+            poked=self._make_callback(lambda core: core.remote_poked),
+            taken_over=self._make_callback(lambda core: core.remote_taken_over),
+            wants_to_stop=self._make_callback(lambda core: core.remote_wants_to_stop),
+            result=self._make_callback(lambda core: core.remote_result),
+            order_refused=self._make_callback(lambda core: core.operation_refused),
+            order_cancelled=self._make_callback(lambda core: core.operation_cancelled),
         )
 
     def make_core(self) -> Controller:
@@ -175,8 +175,8 @@ class ControllerDaemon(Daemon[Controller]):
         if self.settings.leaves:
             self.core.startup.inherit()
         self.tasks.start(self._measure_load())
-        self.tasks.start(self._look_at_watchdog())
-        self.tasks.start(self._keep_beat())
+        self.tasks.start(self._poll_watchdog())
+        self.tasks.start(self._detect_pauses())
 
     def shutdown(self) -> None:
         self.perform(self.core.shutdown(self.now()))
@@ -184,7 +184,7 @@ class ControllerDaemon(Daemon[Controller]):
     async def close(self) -> None:
         if not self.ended.done() or self.ended.result() != ExitCode.OK:
             # The node counts as failed unless a controller is soon back.
-            self.attributes.patience = _HASTE
+            self.attributes.patience = _ERROR_EXIT_FLUSH_TIMEOUT
         await super().close()
 
     # -- pauses ----------------------------------------------------------------------------------------------
@@ -198,7 +198,7 @@ class ControllerDaemon(Daemon[Controller]):
             self.perform(core.stalled(missed, now))
         return core
 
-    async def _keep_beat(self) -> None:
+    async def _detect_pauses(self) -> None:
         while True:
             _ = self.core
             self._pulse.beat(self.now())
@@ -213,14 +213,14 @@ class ControllerDaemon(Daemon[Controller]):
             mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
             self.perform(self.core.load(mode, options.node_action_limit or 2 * cores, self.now()))
 
-    async def _look_at_watchdog(self) -> None:
+    async def _poll_watchdog(self) -> None:
         while True:
-            self.perform(self.core.watchdog(guard.look(self.settings).there, self.now()))
+            self.perform(self.core.watchdog(guard.read_protection(self.settings).there, self.now()))
             await asyncio.sleep(_WATCHDOG_PERIOD)
 
     # -- inputs ----------------------------------------------------------------------------------------------
 
-    def _input(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
+    def _make_callback(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
         """Return a callback that passes an event from another local daemon to a method of the core.
 
         Events are dropped until the node name is known and the core exists. The core reads the current state at
@@ -234,7 +234,7 @@ class ControllerDaemon(Daemon[Controller]):
         return bring
 
     def _fenced(self, target: str, action: str, origin: str, ok: bool, late: FencingTiming) -> None:
-        self._input(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)
+        self._make_callback(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)
 
     def _lost(self, what: str) -> None:
         if self.link.name:
@@ -247,12 +247,12 @@ class ControllerDaemon(Daemon[Controller]):
         self._lost("the cluster")
 
     def message(self, sender: Peer, element: etree._Element) -> None:
-        if access.of_a_client(element) and sender.nodeid != self.link.nodeid:
-            self.tasks.start(self._of_their_client(sender, element))
+        if access.is_client_request(element) and sender.nodeid != self.link.nodeid:
+            self.tasks.start(self._handle_forwarded_request(sender, element))
         else:
             super().message(sender, element)
 
-    async def _of_their_client(self, sender: Peer, element: etree._Element) -> None:
+    async def _handle_forwarded_request(self, sender: Peer, element: etree._Element) -> None:
         """Authorize and handle a client request forwarded by another controller, whose checks may be less strict."""
         user = element.get("crm_user") or ""
         verdict = self.gate.judge(element, privileged=user in SUPERUSERS)
@@ -281,7 +281,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     def request(self, client: Client, request: Request) -> None:
         element = request.element
-        if element.get("crm_task") == "hello" and not self._introduce(client, element):
+        if element.get("crm_task") == "hello" and not self._accept_hello(client, element):
             client.close()
             return
         client.ack(request, ExitCode.INDETERMINATE, function="dispatch_controller_ipc")
@@ -300,7 +300,7 @@ class ControllerDaemon(Daemon[Controller]):
         """Do nothing, because the controller keeps no per-client state."""
 
     @staticmethod
-    def _introduce(client: Client, hello: etree._Element) -> bool:
+    def _accept_hello(client: Client, hello: etree._Element) -> bool:
         options = hello.find("crm_xml/options")
         if options is None or not options.get("client_name") or not options.get("major_version", "").isdigit():
             return False

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.model.document import CallOption
 from hashell.model.events import EventId
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin
@@ -53,10 +53,10 @@ class DcRole:
         self.te.take_over(te_uuid)
         self.ctx.cib("cib_master")
         self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.kept))
-        self.ctx.cib("cib_query", "crm_config", None, 0, self._announce)
+        self.ctx.cib("cib_query", "crm_config", None, 0, self._write_properties)
         self.fencing.take_over()
 
-    def _announce(self, rc: int, crm_config: etree._Element | None) -> None:
+    def _write_properties(self, rc: int, crm_config: etree._Element | None) -> None:
         """Write the DC-maintained cluster properties that differ from those in the CIB."""
         if not self.ctx.is_dc:
             return
@@ -80,7 +80,11 @@ class DcRole:
     def watchdog(self, guarded: bool) -> None:
         """Record whether this node has a watchdog and, on the DC, keep `have-watchdog` up to date."""
         self.guarded = guarded
-        if self.ctx.is_dc and self._told and (self._told != self._of_watchdog() or self._has_theirs(self._told)):
+        if (
+            self.ctx.is_dc
+            and self._told
+            and (self._told != self._compute_have_watchdog() or self._may_have_pacemaker_watchdogs(self._told))
+        ):
             self.ctx.cib("cib_query", "crm_config", None, 0, self._watchdog_read)
 
     def _watchdog_read(self, rc: int, crm_config: etree._Element | None) -> None:
@@ -91,18 +95,18 @@ class DcRole:
         pair = known.get(_WATCHDOG)
         self._told = pair.get("value", "") if pair is not None else ""
         # With watchdog self-fencing enabled, Pacemaker nodes only run if they have a watchdog.
-        sure = self._has_theirs(self._told) and waiting_ms(known.values()) > 0
-        wanted = "true" if sure else self._of_watchdog()
+        sure = self._may_have_pacemaker_watchdogs(self._told) and read_watchdog_option_ms(known.values()) > 0
+        wanted = "true" if sure else self._compute_have_watchdog()
         if wanted != self._told:
             self._told = wanted
             self._set(_WATCHDOG, wanted, known)
 
-    def _of_watchdog(self) -> str:
+    def _compute_have_watchdog(self) -> str:
         """Return the value for `have-watchdog`. With Pacemaker peers, "true" is kept even without a local watchdog."""
-        theirs = self._told if not self.ctx.peers.all_take_orders() else ""
+        theirs = self._told if not self.ctx.peers.all_support_plans() else ""
         return "true" if self.guarded else theirs or "false"
 
-    def _has_theirs(self, told: str) -> bool:
+    def _may_have_pacemaker_watchdogs(self, told: str) -> bool:
         """Return whether Pacemaker nodes have joined while `have-watchdog` is not yet "true"."""
         joined = [peer for peer in self.ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED]
         return told != "true" and not all(peer.takes_orders for peer in joined)

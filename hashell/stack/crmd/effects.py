@@ -111,7 +111,7 @@ class AnswerRemoteStop(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class TellWatchdogTimeout(Effect):
+class SendWatchdogTimeout(Effect):
     """Send `stonith-watchdog-timeout` to a remote node, which exits if it has no watchdog.
 
     A lost node is presumed dead after this time. A negative `timeout` means twice the watchdog's own timeout.
@@ -122,7 +122,7 @@ class TellWatchdogTimeout(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class LookForRemote(Effect):
+class CheckRemotePort(Effect):
     """Check whether a remote node's port is open, without starting a cluster session.
 
     Answered through `remote_listens(node, number, listens)`. A `port` of 0 selects the default from the settings.
@@ -143,7 +143,7 @@ class WantLease(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class FallSilent(Effect):
+class BlockVirtualIps(Effect):
     """Block traffic from this node's virtual IPs, because the other nodes consider it fenced."""
 
 

@@ -11,10 +11,10 @@ from lxml import etree
 
 from hashell.model.alerts import NODE, AlertEvent
 from hashell.model.events import EventId
-from hashell.model.featureset import PURGED_BY_ATTRD, knows
+from hashell.model.featureset import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.scores import INFINITY
 from hashell.stack.crmd.compat import candidacy
-from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
@@ -22,7 +22,7 @@ from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.transition.graph import Completion
-from hashell.stack.effects import CancelTimer, Effect, SetTimer, TellAlerts
+from hashell.stack.effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
 
 _QUORUM_SETTLES = 5.0
@@ -70,7 +70,7 @@ class Membership:
             else:
                 hello = self.ctx.request("hello", "crmd", "crmd", to=peer.name, origin="peer_update_callback")
                 self.ctx.send(hello, to=peer.name)
-        self._activity(before)
+        self._handle_active_changes(before)
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member]) -> None:
         """Handle a change of cluster membership or quorum. An empty first update is ignored."""
@@ -82,14 +82,14 @@ class Membership:
         self.ctx.silent -= {node_id for node_id, _ in members}
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:
-            self.ctx.peers.leave_out()
+            self.ctx.peers.mark_excluded()
         for peer in changed:
             told = {"node": peer.name, "nodeid": str(peer.node_id), "desc": "member" if peer.member else "lost"}
-            self.ctx.emit(TellAlerts(AlertEvent(NODE, told)))
+            self.ctx.emit(SendAlert(AlertEvent(NODE, told)))
             if not peer.member and not peer.online:
                 self._process_gone(peer)
         self._quorum_changed(quorate)
-        self._activity(before)
+        self._handle_active_changes(before)
         if self.ctx.is_dc:
             for peer in changed:
                 if peer.name not in before and not peer.member:
@@ -121,7 +121,7 @@ class Membership:
             return
         can_win = self.ctx.state not in _NO_VOTE_STATES
         self.election.feature_set = self.ctx.kept
-        self.elected(
+        self.apply_election_effects(
             self.election.message(
                 sender, message, self.ctx.now, self._age(), self.ctx.peers.active_names(), can_win=can_win
             )
@@ -135,13 +135,15 @@ class Membership:
         if self.ctx.state in _NO_VOTE_STATES or (self.ctx.is_dc and self.ctx.state is State.INT):
             return
         self.election.feature_set = self.ctx.kept
-        self.elected(self.election.start(self.ctx.now, self._age()))
+        self.apply_election_effects(self.election.start(self.ctx.now, self._age()))
 
     def _age(self) -> Age:
         others = [peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
-        return candidacy.age(self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference)
+        return candidacy.compute_election_age(
+            self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference
+        )
 
-    def elected(self, effects: list[Effect]) -> None:
+    def apply_election_effects(self, effects: list[Effect]) -> None:
         """Emit an election's effects and convert its outcome to a state machine input."""
         for effect in effects:
             if not isinstance(effect, ElectionOutcome):
@@ -173,9 +175,9 @@ class Membership:
         Newer Pacemaker releases do, but hashell's attribute manager leaves that to the controllers.
         """
         dc = self.ctx.peers.get(self.ctx.dc or "")
-        return dc is not None and knows(dc.feature_set, PURGED_BY_ATTRD)
+        return dc is not None and is_feature_set_at_least(dc.feature_set, PURGED_BY_ATTRD)
 
-    def _activity(self, before: list[str]) -> None:
+    def _handle_active_changes(self, before: list[str]) -> None:
         """Handle the nodes that became active or inactive in a membership change."""
         after = self.ctx.peers.active_names()
         gone = [p for p in self.ctx.peers.all() if p.name in before and p.name not in after]
@@ -200,7 +202,7 @@ class Membership:
                 self.ctx.dc = None
                 self.ctx.raise_input("ELECTION")
         if gone and self.ctx.state is State.ELEC:
-            self.elected(self.election.check(after))
+            self.apply_election_effects(self.election.check(after))
         if came and self.ctx.is_dc:
             self.ctx.raise_input("NODE_JOIN")
 
@@ -227,7 +229,7 @@ class Membership:
 
         It still counts as down. Fencing it would cause a reboot loop.
         """
-        return peer.was_down and bool(peer.feature_set) and not compatible(self.ctx.kept, peer.feature_set)
+        return peer.was_down and bool(peer.feature_set) and not can_join_dc(self.ctx.kept, peer.feature_set)
 
     def _quorum_changed(self, quorate: bool) -> None:
         if quorate == self.ctx.have_quorum:

@@ -161,7 +161,7 @@ STARTUP_ACTIONS: Final = frozenset(
 )
 
 
-def _next_states() -> dict[tuple[str, State], State]:
+def _parse_next_states() -> dict[tuple[str, State], State]:
     header, *rows = [line.split() for line in _NEXT_STATES.strip().splitlines()]
     return {
         (row[0], State[column]): State[column if cell == "." else cell]
@@ -170,7 +170,7 @@ def _next_states() -> dict[tuple[str, State], State]:
     }
 
 
-def _actions() -> dict[tuple[str, State], tuple[str, ...]]:
+def _parse_actions() -> dict[tuple[str, State], tuple[str, ...]]:
     table: dict[tuple[str, State], tuple[str, ...]] = {}
     rest: dict[str, tuple[str, ...]] = {}
     name = ""
@@ -194,8 +194,8 @@ def _expand(words: str) -> tuple[str, ...]:
     return tuple(sorted(set(single), key=PRIORITY.index))
 
 
-NEXT_STATE: Final[Mapping[tuple[str, State], State]] = MappingProxyType(_next_states())
-ACTIONS: Final[Mapping[tuple[str, State], tuple[str, ...]]] = MappingProxyType(_actions())
+NEXT_STATE: Final[Mapping[tuple[str, State], State]] = MappingProxyType(_parse_next_states())
+ACTIONS: Final[Mapping[tuple[str, State], tuple[str, ...]]] = MappingProxyType(_parse_actions())
 
 
 def step(state: State, event: str) -> tuple[State, tuple[str, ...]]:

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.model.acl import SUPERUSERS
 from hashell.model.commandcodes import ExitCode
 from hashell.model.waits import WAITS, Wait, encode_waits
-from hashell.stack.crmd.compat.inheritance import Inheritance
+from hashell.stack.crmd.compat.inheritance import InheritedResources
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
@@ -21,10 +21,10 @@ from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.membership.peers import MAKE, OURS, hear
+from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_message
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
-from hashell.stack.crmd.remote.core import MAINTENANCE, Hosting
+from hashell.stack.crmd.remote.core import MAINTENANCE, RemoteNodeManager
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.crmd.waits import redact
@@ -46,7 +46,7 @@ _INPUTS: Final = {
 # Attributes that a DC always sends. Processing a message without them would make this node exit.
 _REQUIRED: Final = {"join_offer": ("crm_feature_set",), "join_ack_nack": ("join_ack_nack",)}
 # Client requests that are broadcast if they name no node.
-_OF_ALL: Final = ("ping", "probe_again")
+_BROADCAST_TASKS: Final = ("ping", "probe_again")
 
 
 class Router:
@@ -55,7 +55,7 @@ class Router:
     def __init__(
         self,
         context: Context,
-        hosting: Hosting,
+        hosting: RemoteNodeManager,
         results: Results,
         fencing: Fencing,
         vote: Callable[[str, etree._Element], None],
@@ -70,26 +70,26 @@ class Router:
         self.te = results.te
         self.standing = standing
         self.lease_recovery = lease_recovery
-        self.inheritance = Inheritance(context, lease_recovery.lrm.state)
+        self.inheritance = InheritedResources(context, lease_recovery.lrm.state)
         self._vote = vote
         self._waits = waits
         self._postponed: list[etree._Element] = []
         self.handlers: dict[str, Callable[[etree._Element], None]] = {
-            "hello": _nothing,
-            "noop": _nothing,
+            "hello": _ignore_message,
+            "noop": _ignore_message,
             "ping": self._ping,
             "node-info": self._node_info,
             "list-nodes": self._list_nodes,
             "rm_node_cache": self._forget_node,
-            "req_shutdown": self._wants_to_stop,
-            "do_shutdown": self._ordered_to_stop,
+            "req_shutdown": self._handle_shutdown_request,
+            "do_shutdown": self._handle_shutdown_order,
             "lrm_invoke": self._invoke,
-            "lrm_delete": self._order,
-            "lrm_fail": self._order,
+            "lrm_delete": self._pass_to_executor,
+            "lrm_fail": self._pass_to_executor,
             "probe_again": lambda message: hosting.executor_for(message).reprobe(message),
             "clear_failcount": lambda message: hosting.executor_for(message).clear_failures(message),
             REMOTE_STATE: hosting.told,
-            MAINTENANCE: hosting.maintained,
+            MAINTENANCE: hosting.handle_maintenance,
             "throttle": self._throttle,
             TASK: standing.told,
         }
@@ -99,21 +99,21 @@ class Router:
         task = message.get("crm_task", "")
         message.set("src", sender)
         if (peer := self.ctx.peers.get(sender)) is not None:
-            hear(peer, message, self.ctx.now)
+            update_peer_from_message(peer, message, self.ctx.now)
         if not is_envelope(message):
             self.ctx.log("warning", f"ignored a {message.tag} from {sender}: not a controller message")
         elif task in ("vote", "no-vote"):
             self._vote(sender, message)
         elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
             self._release()
-        elif self._other_dc(sender, message):
+        elif self._is_from_other_dc(sender, message):
             self.ctx.log("warning", f"another DC: {sender} ({task})")
             if self.ctx.state is not State.ELEC:
                 self.ctx.raise_input("ELECTION")
         else:
             self._dispatch(message)
 
-    def _other_dc(self, sender: str, message: etree._Element) -> bool:
+    def _is_from_other_dc(self, sender: str, message: etree._Element) -> bool:
         return self.ctx.is_dc and message.get("crm_sys_from") == "dc" and sender.lower() != self.ctx.name.lower()
 
     def from_client(self, client_id: str, message: etree._Element) -> None:
@@ -131,7 +131,7 @@ class Router:
             self.ctx.send(message, to=host)
             return
         message.set("src", self.ctx.name)
-        if task == "rm_node_cache" or (not host and system == "crmd" and task in _OF_ALL):
+        if task == "rm_node_cache" or (not host and system == "crmd" and task in _BROADCAST_TASKS):
             self.ctx.send(message)
             return
         self._dispatch(message)
@@ -232,7 +232,7 @@ class Router:
                 node.set("in_ccm", "member" if peer.member else "lost")
         self.ctx.reply(message, answer, "handle_node_list")
 
-    def _wants_to_stop(self, message: etree._Element) -> None:
+    def _handle_shutdown_request(self, message: etree._Element) -> None:
         peer = self.ctx.peers.get(message.get("src", ""))
         if peer is None:
             return
@@ -241,7 +241,7 @@ class Router:
             self.ctx.log("notice", f"node {peer.name} wants to shut down")
             self.ctx.emit(AttrdUpdate(peer.name, ((SHUTDOWN, str(int(self.ctx.epoch))),)))
 
-    def _ordered_to_stop(self, message: etree._Element) -> None:
+    def _handle_shutdown_order(self, message: etree._Element) -> None:
         sender = message.get("src", "")
         if self.ctx.dc is None or sender.lower() != self.ctx.dc.lower():
             self.ctx.log("error", f"ignored shutdown order from {sender}: the DC is {self.ctx.dc}")
@@ -256,7 +256,7 @@ class Router:
             return
         if self.ctx.is_dc:  # our own order: exit when the transition ends
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
-        elif not self.inheritance.holds_back():
+        elif not self.inheritance.delays_shutdown():
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:
@@ -267,20 +267,20 @@ class Router:
         """
         if not self.ctx.held:
             self.ctx.held_since = self.ctx.now
-        self._ask_the_ring(self.ctx.reference("noop", "crmd"))
+        self._send_membership_check(self.ctx.reference("noop", "crmd"))
 
-    def _ask_the_ring(self, reference: str) -> None:
+    def _send_membership_check(self, reference: str) -> None:
         message = self.ctx.request("noop", "crmd", "crmd", to=self.ctx.name, origin="hold")
         message.set("reference", reference)
         self.ctx.held = reference
         self.ctx.send(message, to=self.ctx.name)
         self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
 
-    def still_held(self) -> None:
+    def retry_membership_check(self) -> None:
         """Resend the membership check if it is still unanswered."""
         if self.ctx.held:
             self.ctx.log("warning", f"membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
-            self._ask_the_ring(self.ctx.held)  # any copy that comes back will do
+            self._send_membership_check(self.ctx.held)  # any copy that comes back will do
 
     def _release(self) -> None:
         self.ctx.heard()
@@ -295,9 +295,9 @@ class Router:
         if self.ctx.held:
             self._postponed.append(message)
         else:
-            self._order(message)
+            self._pass_to_executor(message)
 
-    def _order(self, message: etree._Element) -> None:
+    def _pass_to_executor(self, message: etree._Element) -> None:
         self.hosting.executor_for(message).invoke(message)
 
     def _throttle(self, message: etree._Element) -> None:
@@ -318,5 +318,5 @@ class Router:
         self.fencing.failures.pop(peer.name, None)
 
 
-def _nothing(_message: etree._Element) -> None:
+def _ignore_message(_message: etree._Element) -> None:
     """Ignore a message whose only purpose is to announce the sender's name."""

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.model.document import CallOption
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.transition.engine import TransitionEngine
@@ -22,23 +22,23 @@ class NodeStates:
 
     def write_all(self) -> None:
         """Write the node list, all node states and quorum after a join round (section 3.5)."""
-        self.ctx.peers.recall()
+        self.ctx.peers.restore_listed_nodes()
         self.ctx.cib("cib_modify", "nodes", nodes_element(self.ctx.peers.all()), CallOption.CAN_CREATE)
-        states, glimpsed = self.of_all("do_state_transition")
+        states, glimpsed = self.build_all_states("do_state_transition")
         for state in states:
             peer = self.ctx.peers.get(state.get("uname", ""))
             if peer is not None and peer.active and peer.expected == "down" and not self.te.expects_down(peer):
                 state.set("expected", "member")  # it requested shutdown but may still run resources
         self.ctx.cib("cib_modify", "status", states, CallOption.CAN_CREATE)
         for state in glimpsed:
-            self._correct(state)
+            self._update_existing(state)
         self.write_quorum()
 
-    def _correct(self, state: etree._Element) -> None:
+    def _update_existing(self, state: etree._Element) -> None:
         """Update a node state only if a DC wrote it. One created by an attribute manager marks an unseen node."""
         self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
-    def of_all(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
+    def build_all_states(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
         """Return a `<status>` with all node states and, separately, the states of nodes that were seen only briefly.
 
         The latter may update a CIB entry but must never create one. A state without `expected` means that the node is
@@ -69,7 +69,7 @@ class NodeStates:
         fields = ("cluster", "peer", "join", *known)
         state = node_state(peer, "peer_update_callback", *fields)
         if peer.glimpsed:
-            self._correct(state)
+            self._update_existing(state)
         else:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
@@ -79,14 +79,14 @@ class NodeStates:
         If the loss is noticed only after a process pause and the node is back, they are kept, because no daemon would
         write them again.
         """
-        path = f"//node_state[@uname={literal(peer.name)}]/transient_attributes"
+        path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         late = bool(self.ctx.held)
 
         def purge() -> None:
             if not (late and (peer.member or peer.online)):
                 self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
-        self.ctx.once_heard(purge)
+        self.ctx.run_when_confirmed(purge)
 
 
 def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:

@@ -20,7 +20,7 @@ from hashell.model.scores import score
 from hashell.model.values import integer, is_true
 
 
-def seconds(text: str | None, default: float) -> float:
+def parse_seconds(text: str | None, default: float) -> float:
     """Parse a duration such as `20`, `20s`, `2min` or `PT10M` into seconds; return `default` if it is invalid."""
     value = parse_interval(text) if text else None
     return default if value is None else value / 1000
@@ -35,12 +35,12 @@ def _duration(name: str) -> Any:
     return _option(name, lambda text: None if (value := parse_interval(text)) is None else value / 1000)
 
 
-def _attempts(text: str) -> int | None:
+def _parse_attempts(text: str) -> int | None:
     count = score(text, 0)
     return count if count > 0 else None
 
 
-def _load(text: str) -> float | None:
+def _parse_load_threshold(text: str) -> float | None:
     percent = integer(text.rstrip("% "))
     return percent / 100 if percent > 0 else None
 
@@ -62,13 +62,13 @@ class Options:
     node_pending_timeout: float = _duration("node-pending-timeout")
     stonith_enabled: bool = _option("stonith-enabled", is_true)
     stonith_timeout: float = _duration("stonith-timeout")
-    stonith_max_attempts: int = _option("stonith-max-attempts", _attempts)
+    stonith_max_attempts: int = _option("stonith-max-attempts", _parse_attempts)
     # Time after which a lost node is presumed to have self-fenced; "" if watchdog fencing is off.
     watchdog_timeout: str = _option("stonith-watchdog-timeout", lambda text: text if integer(text) else "")
     have_watchdog: bool = _option("have-watchdog", is_true)
     fence_reaction: str = _option("fence-reaction", str)
     shutdown_lock: bool = _option("shutdown-lock", is_true)
-    load_threshold: float = _option("load-threshold", _load)
+    load_threshold: float = _option("load-threshold", _parse_load_threshold)
     node_action_limit: int = _option("node-action-limit", lambda text: max(0, score(text, 0)))
     cluster_name: str = _option("cluster-name", str)
     dc_preference: str = _option("dc-preference", lambda text: text.lower() if text.lower() in _PREFERENCES else None)
@@ -82,5 +82,5 @@ class Options:
         texts = CibQuery(crm_config).options()
         given = [one for one in fields(cls) if one.metadata.get("name") in texts]
         values = {one.name: one.metadata["read"](texts[one.metadata["name"]]) for one in given}
-        values["acls_enabled"] = acl.enabled(crm_config)
+        values["acls_enabled"] = acl.is_enabled(crm_config)
         return cls(**{name: value for name, value in values.items() if value is not None})

@@ -9,7 +9,7 @@ from __future__ import annotations
 _SHORTEST, _LONGEST = 0.025, 0.5
 
 
-class Pulse:
+class PauseDetector:
     """Detects process pauses of more than two periods. Call `beat` every `period` seconds."""
 
     def __init__(self, now: float) -> None:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage.use import ignores_quorum, is_wanted, leaves_alone
+from hashell.model.coverage.use import allows_leases, has_unmanaged_setting, ignores_quorum
 from hashell.model.document import CallOption
 from hashell.model.operation.history import was_active
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import OpenIpc, WantLease
 from hashell.stack.crmd.fsa import State
@@ -17,7 +17,7 @@ from hashell.stack.election.core import Election
 
 _NO_SUCH_SECTION = -6
 # Attributes that can make a resource or node unmanaged, anywhere in the CIB.
-_LEFT_ALONE = "//nvpair[@name='is-managed' or @name='maintenance']"
+_UNMANAGED_XPATH = "//nvpair[@name='is-managed' or @name='maintenance']"
 
 
 class Startup:
@@ -33,18 +33,18 @@ class Startup:
         self.leaves = False  # this controller was started only to shut its node down
         self._hands_off = False
 
-    def look_around(self) -> None:
+    def query_initial_state(self) -> None:
         """Query the feature set, the cluster options and any resources that a previous controller left active."""
         self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, self._feature_set_read)
-        path = f"//node_state[@uname={literal(self.ctx.name)}]/lrm"
-        self.ctx.cib("cib_query", path, None, CallOption.XPATH, self._survey)
+        path = f"//node_state[@uname={xpath_literal(self.ctx.name)}]/lrm"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH, self._check_active_resources)
         self.read_options()
 
     def _feature_set_read(self, rc: int, root: etree._Element | None) -> None:
         if rc == 0 and root is not None:
             self.ctx.keep(root.get("crm_feature_set"))
 
-    def _survey(self, rc: int, lrm: etree._Element | None) -> None:
+    def _check_active_resources(self, rc: int, lrm: etree._Element | None) -> None:
         if rc == 0 and lrm is not None:
             self._left_behind |= any(was_active(resource) for resource in lrm.iter("lrm_resource"))
 
@@ -53,12 +53,12 @@ class Startup:
 
         Fencing leases are disabled if anything is unmanaged, because a blocked service would never be recovered.
         """
-        self.ctx.cib("cib_query", _LEFT_ALONE, None, CallOption.XPATH, self._managed_read)
+        self.ctx.cib("cib_query", _UNMANAGED_XPATH, None, CallOption.XPATH, self._managed_read)
         self.ctx.cib("cib_query", "crm_config", None, 0, self._options_read)
 
     def _managed_read(self, rc: int, found: etree._Element | None) -> None:
         if rc in (0, _NO_SUCH_SECTION):
-            self._hands_off = found is not None and leaves_alone(found)
+            self._hands_off = found is not None and has_unmanaged_setting(found)
 
     def _options_read(self, rc: int, crm_config: etree._Element | None) -> None:
         if rc not in (0, _NO_SUCH_SECTION):
@@ -66,7 +66,7 @@ class Startup:
         else:
             self.ctx.options = Options.read(crm_config)
             self.election.timeout_seconds = self.ctx.options.election_timeout
-            self.ctx.emit(WantLease(is_wanted(crm_config) and not self._hands_off, ignores_quorum(crm_config)))
+            self.ctx.emit(WantLease(allows_leases(crm_config) and not self._hands_off, ignores_quorum(crm_config)))
         first, self._configured = not self._configured, True
         if first and self._stop_wanted:
             self._begin_shutdown()

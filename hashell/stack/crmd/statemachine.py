@@ -14,8 +14,8 @@ from lxml import etree
 from hashell.model.document import CallOption, Rc
 from hashell.model.events import EventId
 from hashell.model.waits import Wait
-from hashell.model.xmltext import literal
-from hashell.stack.crmd.compat.rejoining import Rejoining
+from hashell.model.xmltext import xpath_literal
+from hashell.stack.crmd.compat.rejoining import RejoinAfterFencing
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dc_role import DcRole
 from hashell.stack.crmd.election import Member, Membership
@@ -25,19 +25,19 @@ from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import FailoverPlanner
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.fencing.watchdog import Unguarded
+from hashell.stack.crmd.fencing.watchdog import MissingWatchdogReporter
 from hashell.stack.crmd.fsa import STARTUP_ACTIONS, State, step
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import Router
 from hashell.stack.crmd.node_state import NodeStates
-from hashell.stack.crmd.remote.core import Hosting
+from hashell.stack.crmd.remote.core import RemoteNodeManager
 from hashell.stack.crmd.scheduler.invoke import Decision, Scheduling
 from hashell.stack.crmd.startup import Startup
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.events import Results
-from hashell.stack.crmd.transition.throttle import OwnLoad
+from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.crmd.waits import list_waits
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
@@ -69,19 +69,19 @@ class StateMachine:
         node_list: Sequence[Member] = (),
     ) -> None:
         self.ctx = Context(node_id, name)
-        self.ctx.peers.listed(node_list)
+        self.ctx.peers.set_node_list(node_list)
         self.election = Election(str(node_id), name, "crmd", lambda task, now: self.ctx.reference(task, "crmd"))
         self.lrm = LocalExecutor(self.ctx, lambda effect: self.hosting.do(effect))
         self.te = TransitionEngine(
             self.ctx, lambda message: self.router.local(message), lambda action: self.fencing.request(action)
         )
         self.te.throttle.local_limit = job_limit
-        self.own_load = OwnLoad(self.ctx)
-        self.hosting = Hosting(self.ctx, self.lrm, self.te.remote_came)
+        self.own_load = LoadReporter(self.ctx)
+        self.hosting = RemoteNodeManager(self.ctx, self.lrm, self.te.remote_came)
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
         self.lease_recovery = LeaseRecovery(self.ctx, self.lrm, self.joiner, self._confirm)
-        self.rejoining = Rejoining(self.ctx, self.joiner)
+        self.rejoining = RejoinAfterFencing(self.ctx, self.joiner)
         self.results = Results(self.ctx, self.te)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)
@@ -90,7 +90,7 @@ class StateMachine:
         self.belated = LatePlanner(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)
         self.role = DcRole(self.ctx, self.join, self.te, self.fencing, self.scheduling, properties or {})
-        self.unguarded = Unguarded(self.ctx)
+        self.unguarded = MissingWatchdogReporter(self.ctx)
         self.members = Membership(self.ctx, self.election, self.join, self.states, self.fencing, cpu)
         self.router = Router(
             self.ctx,
@@ -128,9 +128,9 @@ class StateMachine:
         if self.exited:
             self.ctx.inputs.clear()
             return []
-        while self.ctx.inputs and not self._leaving():
+        while self.ctx.inputs and not self._is_exiting():
             self._step(*self.ctx.inputs.popleft())
-        if self._leaving():
+        if self._is_exiting():
             self.exited = True
             self.ctx.inputs.clear()
             last = next(i for i, e in enumerate(self.ctx.out) if isinstance(e, Exit))
@@ -138,7 +138,7 @@ class StateMachine:
         effects, self.ctx.out = self.ctx.out, []
         return effects
 
-    def _leaving(self) -> bool:
+    def _is_exiting(self) -> bool:
         return any(isinstance(effect, Exit) for effect in self.ctx.out)
 
     def _step(self, event: str, data: Any) -> None:
@@ -155,7 +155,7 @@ class StateMachine:
         stopping = self.ctx.shutting_down or following is State.STO
         for action in actions:
             if not (stopping and action in STARTUP_ACTIONS):
-                self._actions.get(action, _nothing)(data)
+                self._actions.get(action, _ignore_action)(data)
 
     def _enter(self, previous: State, following: State) -> None:
         """Switch the per-state timers and run the entry actions of the new state (section 3.1)."""
@@ -184,7 +184,7 @@ class StateMachine:
         elif following in (State.NDC, State.IDLE) and self.ctx.shutting_down and not self.lease_recovery.put_off:
             self._request_shutdown(None)
         elif following is State.PE and previous is State.FIN:
-            self._joined()
+            self._finish_join_round()
 
     def _state_timeout(self, state: State) -> float:
         options = self.ctx.options
@@ -205,7 +205,7 @@ class StateMachine:
         if self.ctx.state is State.PEN and self.ctx.dc is None and self._dc_wait() < self.ctx.options.dc_deadtime:
             self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait()))
 
-    def _joined(self) -> None:
+    def _finish_join_round(self) -> None:
         """Finish a join round, and start another if nodes arrived meanwhile.
 
         Nodes that deferred their join are pending and will announce themselves.
@@ -222,13 +222,13 @@ class StateMachine:
         return {
             "EXIT_0": lambda _: self.ctx.emit(Exit(0)),
             "EXIT_1": lambda _: self.ctx.emit(Exit(1)),
-            "READCONFIG": lambda _: self.startup.look_around(),
+            "READCONFIG": lambda _: self.startup.query_initial_state(),
             "RECOVER": lambda _: self._recover(),
             "DC_TIMER_STOP": lambda _: self.ctx.emit(CancelTimer("dc-deadtime")),
             "DC_TIMER_START": lambda _: self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait())),
             "CL_JOIN_QUERY": lambda _: self.joiner.begin(),
             "CL_JOIN_ANNOUNCE": lambda _: self.joiner.announce(),
-            "CL_JOIN_REQUEST": self._offered,
+            "CL_JOIN_REQUEST": self._handle_join_offer,
             "CL_JOIN_RESULT": self._join_answer,
             "SHUTDOWN_REQ": self._request_shutdown,
             "ELECTION_VOTE": lambda _: self.members.start_election(),
@@ -271,15 +271,15 @@ class StateMachine:
             self.join.request(message)
         self.join.check()
 
-    def _offered(self, message: Any) -> None:
+    def _handle_join_offer(self, message: Any) -> None:
         self.router.inheritance.offered()
         self.joiner.offered(message)
 
     def _join_answer(self, message: Any) -> None:
         if message.get("crm_task") == "join_ack_nack":
-            self.hosting.write_anew(partial(self._taken_in, message, self.joiner.offers))
+            self.hosting.restore_histories(partial(self._continue_join, message, self.joiner.offers))
 
-    def _taken_in(self, message: etree._Element, offers: int) -> None:
+    def _continue_join(self, message: etree._Element, offers: int) -> None:
         if offers != self.joiner.offers or self.ctx.state not in (State.PEN, State.INT, State.FIN):
             return  # another round or an election has begun while the CIB was written
         if self.startup.leaves:
@@ -303,7 +303,7 @@ class StateMachine:
             awaited = peer is not None and peer.phase is JoinPhase.FINALIZED
             self.join.confirm(message)
             if peer is not None and awaited and peer.phase is JoinPhase.CONFIRMED:
-                self.standing.expected.told_by(peer.name)
+                self.standing.expected.forget_node(peer.name)
 
     def _execute(self, decision: Any) -> None:
         if isinstance(decision, Decision):
@@ -334,7 +334,7 @@ class StateMachine:
             else:
                 self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
 
-        wish = f"//node_state[@uname={literal(self.ctx.name)}]//nvpair[@name='shutdown' and @value!='0']"
+        wish = f"//node_state[@uname={xpath_literal(self.ctx.name)}]//nvpair[@name='shutdown' and @value!='0']"
         self.ctx.cib("cib_query", wish, None, CallOption.XPATH, found)
 
     def check_invariants(self) -> None:
@@ -351,5 +351,5 @@ class StateMachine:
         )
 
 
-def _nothing(_: Any) -> None:
+def _ignore_action(_: Any) -> None:
     """Ignore a state machine action that only Pacemaker's controller needs."""

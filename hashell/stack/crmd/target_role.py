@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 
-def have_stopped(element: etree._Element) -> None:
+def force_stopped_role(element: etree._Element) -> None:
     """Set the resource's `target-role` to Stopped, overriding any configured value."""
     for pair in element.iterfind("meta_attributes/nvpair[@name='target-role']"):
         pair.set("value", "Stopped")

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from hashell.lightclass import replace
-from hashell.model.coverage.chains import reached
+from hashell.model.coverage.chains import find_reachable
 from hashell.model.ids import base_name
 from hashell.model.waits import Expiry, Wait, WaitReason
 from hashell.stack.crmd.context import Context, Period
@@ -95,5 +95,5 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 def _delayed_resources(graph: Transition, held: Iterable[Action]) -> tuple[str, ...]:
     """Return the resources of the held actions and of the actions ordered after them."""
-    delayed = (graph.actions[id] for id in reached((action.id for action in held), graph.followers()))
+    delayed = (graph.actions[id] for id in find_reachable((action.id for action in held), graph.followers()))
     return tuple(sorted({base_name(action.resource_id) for action in delayed if action.resource_id}))

@@ -97,7 +97,7 @@ class Election:
         self.round += 1
         self.voted.clear()
         self.state = ElectionState.IN_PROGRESS
-        age = self._sampled(now, cpu)
+        age = self._sample_cpu_time(now, cpu)
         vote = self._message("vote", None, self.node_id, str(self.round), now)
         vote.set("election-age-sec", str(age[0]))
         vote.set("election-age-nano-sec", str(age[1]))
@@ -121,7 +121,7 @@ class Election:
             return [LogLine("info", f"ignored an election message from {sender}: not an active member")]
         if vote.get("crm_task") == "no-vote" or sender == self.name:
             return self._count(sender, owner, vote.get("crm_task", ""), active)
-        if not self._compare(sender, vote, now, cpu):
+        if not self._beats_candidate(sender, vote, now, cpu):
             return self._lose(sender, owner, number, now)
         if self._lost_at is None or not 0 <= now - self._lost_at < _DAMPENING:
             return [ElectionOutcome(Outcome.CHALLENGE, sender)]
@@ -170,13 +170,13 @@ class Election:
         self.voted[sender] = task
         return self.check(active)
 
-    def _compare(self, sender: str, vote: etree._Element, now: float, cpu: Age) -> bool:
+    def _beats_candidate(self, sender: str, vote: etree._Element, now: float, cpu: Age) -> bool:
         """True when the local node is the better candidate."""
         theirs, ours = version_key(vote.get("version", "0")), version_key(self.feature_set)
         if theirs != ours:
             return theirs > ours
         their_age = (integer(vote.get("election-age-sec")), integer(vote.get("election-age-nano-sec")))
-        our_age = self._sampled(now, cpu)
+        our_age = self._sample_cpu_time(now, cpu)
         if their_age != our_age:
             return our_age > their_age
         return self.name.lower() <= sender.lower()
@@ -194,7 +194,7 @@ class Election:
         answer = self._message("no-vote", sender, owner, number, now)
         return [CancelTimer(TIMER), SendPeer(answer, sender), ElectionOutcome(Outcome.LOST, sender)]
 
-    def _sampled(self, now: float, cpu: Age) -> Age:
+    def _sample_cpu_time(self, now: float, cpu: Age) -> Age:
         """Return the CPU time, cached until two seconds after its last use so that one election sees one value."""
         if self._age_read is None or not 0 <= now - self._age_read <= _AGE_CACHE:
             self._age = cpu

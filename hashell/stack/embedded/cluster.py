@@ -18,17 +18,17 @@ from typing import ClassVar
 from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.nodenames import hint
+from hashell.model.nodenames import unknown_node_hint
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import layout
 from hashell.stack.embedded.firstcib import first_cib
 from hashell.stack.embedded.layout import Plan
 from hashell.stack.embedded.remotes import Remotes
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked, marked_processes
 from hashell.stack.supervisor.prepare import running_pid
-from hashell.stack.wire.ipc.places import remove_stale_folders
+from hashell.stack.wire.ipc.places import remove_stale_dirs
 
 _FIRST_PORT, _PORT_STEP, _PORT_TRIES = 5405, 10, 500
 _FENCED_SECONDS = 2.0
@@ -46,7 +46,7 @@ class NoSuchNode(Diagnostic):
     says = "the embedded cluster has no node {name}"
 
     def remedy(self) -> str:
-        return hint(self.name, self.names)
+        return unknown_node_hint(self.name, self.names)
 
 
 class NoCluster(Diagnostic):
@@ -343,7 +343,7 @@ class EmbeddedCluster:
     async def _launch(self, name: str) -> None:
         """Start a node in up to three attempts, because its peers may fence, and so restart, it during startup."""
         for tries_left in (2, 1, 0):
-            async with _alone(self.base / name):
+            async with _start_lock(self.base / name):
                 if self.node_running(name):
                     return
                 returncode, output = await self._begin(name)
@@ -362,7 +362,7 @@ class EmbeddedCluster:
         await asyncio.to_thread(kill_marked, marker)
         # Remove their state files too, as a boot empties /run.
         shutil.rmtree(self.node_settings(name).agent_dir, ignore_errors=True)
-        environment = {**with_our_code(os.environ), NODE_VARIABLE: marker}
+        environment = {**with_hashell_pythonpath(os.environ), NODE_VARIABLE: marker}
         process = await asyncio.create_subprocess_exec(
             *self.command,
             "--settings",
@@ -411,7 +411,7 @@ class EmbeddedCluster:
         if left:
             output = f"processes {left} cannot be killed"
             raise HashellError(NodeStartFailed(name=name, output=output, log=str(settings.log_dir)))
-        remove_stale_folders(settings)
+        remove_stale_dirs(settings)
 
     def remove(self) -> None:
         """Delete the files of the cluster, if there is one. Raises HashellError while it runs."""
@@ -431,7 +431,7 @@ class EmbeddedCluster:
 
 
 @contextlib.asynccontextmanager
-async def _alone(folder: Path) -> AsyncIterator[None]:
+async def _start_lock(folder: Path) -> AsyncIterator[None]:
     """Lock a node's directory against concurrent starts, since each start first kills the node's processes."""
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:

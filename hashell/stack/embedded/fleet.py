@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 from hashell.stack.supervisor.marked import NODE_VARIABLE
-from hashell.stack.supervisor.preload import import_daemons, settle
+from hashell.stack.supervisor.preload import freeze_heap, import_daemons
 from hashell.stack.supervisor.settingsfile import read_settings
 
 # Index of env_start in /proc/PID/stat, counted from the state field.
@@ -22,7 +22,7 @@ _ENVIRONMENT = 47
 def main(argv: list[str]) -> int:
     """Fork the daemons and return without waiting for them to listen."""
     import_daemons(["hashell.stack.remoted.start"])
-    settle()
+    freeze_heap()
     for file in argv:
         if os.fork() == 0:
             os.setsid()

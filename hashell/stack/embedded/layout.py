@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.supervisor.marked import NODE_VARIABLE
 from hashell.stack.wire.remote.credentials import KEY
 
@@ -103,7 +103,7 @@ def corosync_conf(plan: Plan, logfile: Path) -> str:
     """Render corosync.conf, which differs between nodes only in the log file."""
     logging = ("to_logfile: yes", f"logfile: {logfile}", "to_syslog: no", "timestamp: hires")
     nodes = {name: plan.address(name) for name in plan.names}
-    return new_text(plan.name, nodes, "udpu", plan.port, totem=TIMING, logging=logging)
+    return generate_corosync_conf(plan.name, nodes, "udpu", plan.port, totem=TIMING, logging=logging)
 
 
 def node_settings(plan: Plan, base: Path, name: str) -> NodeSettings:

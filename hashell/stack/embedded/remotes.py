@@ -14,7 +14,7 @@ from hashell.atomicfile import write_atomically
 from hashell.stack.embedded import layout
 from hashell.stack.embedded.fleet import daemon_file
 from hashell.stack.embedded.layout import Plan
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked, marked_processes
 
 _KEY_BYTES = 256
@@ -49,11 +49,11 @@ class Remotes:
             stdin=asyncio.subprocess.DEVNULL,
             stdout=asyncio.subprocess.DEVNULL,
             stderr=asyncio.subprocess.DEVNULL,
-            env={**with_our_code(os.environ), NODE_VARIABLE: self._plan.marker(waiting[0])},
+            env={**with_hashell_pythonpath(os.environ), NODE_VARIABLE: self._plan.marker(waiting[0])},
             start_new_session=True,
         )
         await process.wait()
-        served = await asyncio.gather(*map(self._serves, waiting))
+        served = await asyncio.gather(*map(self._wait_for_port, waiting))
         return [name for name, serves in zip(waiting, served) if not serves]
 
     def _write(self, name: str) -> Path:
@@ -66,7 +66,7 @@ class Remotes:
         write_atomically(path, settings.to_json() + "\n", mode=0o644)
         return path
 
-    async def _serves(self, name: str) -> bool:
+    async def _wait_for_port(self, name: str) -> bool:
         """Wait for a node's port to open; return False if its daemon exits or times out."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_START_SECONDS):

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.version import CibVersion
 from hashell.settings import NodeSettings
-from hashell.stack.cib.storage import CibNotWritten, CibStorage, Folder, Untouched
+from hashell.stack.cib.storage import CibDirectory, CibNotWritten, CibStorage, ReadOnlyCibDirectory
 
 
 def forget_nodes(gone: Iterable[NodeSettings], left: Iterable[NodeSettings]) -> list[CibNotWritten]:
@@ -38,8 +38,8 @@ def _read(settings: NodeSettings) -> etree._Element | None:
     if not settings.cib_dir.is_dir():
         return None
     where = str(settings.cib_dir)
-    return CibStorage(Untouched(settings.cib_dir), where).load().document
+    return CibStorage(ReadOnlyCibDirectory(settings.cib_dir), where).load().document
 
 
 def _storage(settings: NodeSettings) -> CibStorage:
-    return CibStorage(Folder(settings.cib_dir), str(settings.cib_dir))
+    return CibStorage(CibDirectory(settings.cib_dir), str(settings.cib_dir))

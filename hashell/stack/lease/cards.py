@@ -22,7 +22,7 @@ from hashell.ra.address.netlink import (
     attribute,
     attributes,
     messages,
-    placed,
+    parse_address,
 )
 
 _HEADER = struct.Struct("=BxxxiIII")  #: struct tcmsg
@@ -32,15 +32,15 @@ _CLSACT, _CLSACT_HANDLE, _INGRESS, _EGRESS = 0xFFFFFFF1, 0xFFFF0000, 0xFFFFFFF2,
 _KIND, _OPTIONS = 1, 2
 _BPF_DESCRIPTOR, _BPF_NAME, _BPF_FLAGS = 6, 7, 8
 _DIRECT = 1
-_OURS = 0x6861  # tc handle of the lease filter
+_FILTER_HANDLE = 0x6861  # tc handle of the lease filter
 _FIRST = 1 << 16 | socket.htons(3)  #: priority 1, every protocol
 
-_CARDS, _IPV4, _IPV6 = 0x1, 0x10, 0x100  # netlink groups for link and address events
+_LINK_EVENTS, _IPV4, _IPV6 = 0x1, 0x10, 0x100  # netlink groups for link and address events
 _NETLINK, _JOIN, _QUEUES = 270, 1, 4  # SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, RTNLGRP_TC
 
 
 @dataclass(frozen=True, slots=True)
-class Card:
+class EgressInterface:
     index: int
     name: str
     ethernet: bool  # packets have an Ethernet header
@@ -48,12 +48,12 @@ class Card:
     speaks: bool = True  # local packets can leave here without passing another interface first
 
 
-def list_cards() -> list[Card]:
+def list_interfaces() -> list[EgressInterface]:
     """Return all interfaces of this network namespace. Raises OSError."""
     with Netlink() as kernel:
         own = {one.card for version in (4, 6) for one in kernel.addresses(version) if not one.address.is_link_local}
         return [
-            Card(
+            EgressInterface(
                 card.index,
                 card.name,
                 card.kind == ETHERNET,
@@ -82,11 +82,11 @@ def list_answering() -> set[str]:
         return {str(one.address) for one in found if one.card in answering}
 
 
-def watch_cards() -> socket.socket:
+def watch_interfaces() -> socket.socket:
     """Return a non-blocking netlink socket subscribed to interface and address changes."""
     kind = socket.SOCK_RAW | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK
     sock = socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE)
-    sock.bind((0, _CARDS | _IPV4 | _IPV6))
+    sock.bind((0, _LINK_EVENTS | _IPV4 | _IPV6))
     return sock
 
 
@@ -95,7 +95,7 @@ def watch_queues(watching: socket.socket) -> None:
     watching.setsockopt(_NETLINK, _JOIN, _QUEUES)
 
 
-def read_news(sock: socket.socket) -> list[tuple[str, bool]]:
+def read_address_events(sock: socket.socket) -> list[tuple[str, bool]]:
     """Drain the socket and return the address events as (address, added). Raises OSError if events were lost."""
     addresses: list[tuple[str, bool]] = []
     while True:
@@ -104,7 +104,7 @@ def read_news(sock: socket.socket) -> list[tuple[str, bool]]:
         except BlockingIOError:
             return addresses
         for kind, _, body in messages(data):
-            if kind in (NEW_ADDRESS, DELETE_ADDRESS) and (told := placed(body)):
+            if kind in (NEW_ADDRESS, DELETE_ADDRESS) and (told := parse_address(body)):
                 addresses.append((str(told.address), kind == NEW_ADDRESS))
 
 
@@ -112,8 +112,8 @@ def _tc(card: int, handle: int, parent: int, info: int = 0) -> bytes:
     return _HEADER.pack(0, card, handle, parent, info)
 
 
-def _ours(card: int, direction: int = _EGRESS) -> bytes:
-    return _tc(card, _OURS, direction, _FIRST) + attribute(_KIND, b"bpf\0")
+def _filter_message(card: int, direction: int = _EGRESS) -> bytes:
+    return _tc(card, _FILTER_HANDLE, direction, _FIRST) + attribute(_KIND, b"bpf\0")
 
 
 def put_filter(card: int, program: int) -> None:
@@ -131,7 +131,7 @@ def put_filter(card: int, program: int) -> None:
         except FileExistsError:
             has_egress = _is_clsact(kernel, card)
         if has_egress:
-            kernel.change(_NEW_FILTER, CREATE | _REPLACE, _ours(card) + attribute(_OPTIONS, options))
+            kernel.change(_NEW_FILTER, CREATE | _REPLACE, _filter_message(card) + attribute(_OPTIONS, options))
     if not has_filter(card):
         with suppress(OSError):
             drop_filter(card)  # on incoming traffic it would drop the packets of an address's next owner
@@ -166,7 +166,7 @@ def has_filter(card: int) -> bool:
 
 def _is_attached(kernel: Netlink, card: int, direction: int) -> bool:
     try:
-        return any(kind == _NEW_FILTER for kind, _ in kernel.ask(_GET_FILTER, 0, _ours(card, direction)))
+        return any(kind == _NEW_FILTER for kind, _ in kernel.ask(_GET_FILTER, 0, _filter_message(card, direction)))
     except OSError:
         return False
 
@@ -174,4 +174,4 @@ def _is_attached(kernel: Netlink, card: int, direction: int) -> bool:
 def drop_filter(card: int) -> None:
     """Detach the lease's tc filter from an interface. Raises OSError."""
     with Netlink() as kernel:
-        kernel.change(_DELETE_FILTER, 0, _ours(card))
+        kernel.change(_DELETE_FILTER, 0, _filter_message(card))

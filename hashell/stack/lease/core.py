@@ -202,7 +202,7 @@ class Lease:
         """Return the members that have not announced lease terms."""
         return tuple(node for node in self.members if node != self.me and node not in self.others)
 
-    def wish(self) -> float:
+    def desired_length(self) -> float:
         """Return the lease length that suits all members, or 0 if this node must have none."""
         if self.obstacle or (not self.closed and self.missing()):
             return 0.0
@@ -212,7 +212,7 @@ class Lease:
     def length(self) -> float:
         """Return the shortest lease that any peer may rely on."""
         believed = [terms.lease for terms in self.told if terms.lease]
-        wish = self.wish()
+        wish = self.desired_length()
         return min([*believed, wish] if wish else believed, default=0.0)
 
     def heard(self, node: int, terms: Terms, now: float) -> None:
@@ -225,10 +225,10 @@ class Lease:
                 if lost not in self.members:
                     self._lost.setdefault(lost, (lease, now))
 
-    def speak(self, late: float, addresses: Sequence[str], doubles: Sequence[str] = ()) -> Terms | None:
+    def next_announcement(self, late: float, addresses: Sequence[str], doubles: Sequence[str] = ()) -> Terms | None:
         """Return the terms to announce, or None if unchanged. A lease is announced only once the filter is active."""
         last = self.told[-1] if self.told else Terms()
-        lease = self.wish() if self.closed else 0.0
+        lease = self.desired_length() if self.closed else 0.0
         new = Terms(
             number=last.number,
             ring=self.ring,
@@ -260,7 +260,7 @@ class Lease:
         if self.doubt or not self.majority(self.members):
             return
         self.told = [terms for terms in self.told if terms.number >= number]
-        if not self.wish() and not any(terms.lease for terms in self.told):
+        if not self.desired_length() and not any(terms.lease for terms in self.told):
             self.closed = False
 
     # ---------------------------------------------------------------- others

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from hashell.stack.lease.cards import list_answering
-from hashell.stack.lease.filter import Filter, key_of
+from hashell.stack.lease.filter import Filter, address_key
 
 
-class Doubles:
+class DuplicateAddresses:
     """Detects and hides duplicate virtual IPs. `addresses` is the result of the last check."""
 
     def __init__(self, found: Filter) -> None:
@@ -21,8 +21,8 @@ class Doubles:
 
     def look(self, elsewhere: Collection[str]) -> None:
         """Hide the local addresses that are in `elsewhere` (active on other nodes); unhide the rest. Raises OSError."""
-        here = {key_of(address) for address in list_answering()} if elsewhere else set()
-        both = [address for address in elsewhere if key_of(address) in here]
+        here = {address_key(address) for address in list_answering()} if elsewhere else set()
+        both = [address for address in elsewhere if address_key(address) in here]
         for address in self._filter.hidden():
             if address not in both:
                 self._filter.drop_address(address)

@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from hashell.stack.lease import cards, kernel
-from hashell.stack.lease.cards import Card
+from hashell.stack.lease.cards import EgressInterface
 from hashell.stack.lease.program import HIDDEN, STOPPED, lease_program
 
 HOME = Path("/sys/fs/bpf")
@@ -30,12 +30,12 @@ _MOST_ADDRESSES = 65536
 _OLD_KERNEL = (errno.EINVAL, errno.EOPNOTSUPP)
 
 
-def own_folder() -> Path:
+def pin_directory() -> Path:
     """Return the pin directory for this process's network namespace."""
     return HOME / "hashell" / str(os.stat("/proc/self/ns/net").st_ino)
 
 
-def is_there(folder: Path) -> bool:
+def is_filter_pinned(folder: Path) -> bool:
     """Return whether a filter is pinned in `folder`."""
     return os.path.exists(f"{folder}/words")  # called ten times a second; Path is five times slower
 
@@ -50,13 +50,13 @@ def check_clock() -> None:
         raise OSError(errno.ENOTSUP, "a time namespace has shifted the clock")
 
 
-def key_of(address: str) -> bytes:
+def address_key(address: str) -> bytes:
     """Convert an address to its 16-byte map key. Raises ValueError if it is invalid."""
     parsed = ipaddress.ip_address(address.partition("%")[0].partition("/")[0])
     return parsed.packed if parsed.version == 6 else bytes(10) + b"\xff\xff" + parsed.packed
 
 
-def address_of(key: bytes) -> str:
+def address_from_key(key: bytes) -> str:
     parsed = ipaddress.IPv6Address(key)
     return str(parsed.ipv4_mapped or parsed)
 
@@ -86,11 +86,11 @@ class Filter:
     def find(cls, folder: Path) -> Filter | None:
         """Open the filter pinned in `folder`, or return None."""
         try:
-            words = kernel.pinned(folder / "words")
+            words = kernel.open_pinned(folder / "words")
         except FileNotFoundError:
             return None
         try:
-            found = cls(folder, words, kernel.pinned(folder / "addresses"))
+            found = cls(folder, words, kernel.open_pinned(folder / "addresses"))
         except BaseException:
             os.close(words)
             raise
@@ -114,19 +114,19 @@ class Filter:
         made.deadline = OPEN
         for link in folder.glob("link-*"):
             link.unlink()  # left by an interrupted removal; tc filters are replaced in place
-        made._name_maps()
+        made._pin_maps()
         return made
 
-    def is_named(self) -> bool:
+    def is_pinned(self) -> bool:
         """Return whether the filter is still pinned, so that other processes can find it."""
-        return is_there(self.folder)
+        return is_filter_pinned(self.folder)
 
-    def name_again(self) -> None:
-        """Pin the maps again after their pins were removed. `cover_cards` does the same for the links."""
+    def pin_again(self) -> None:
+        """Pin the maps again after their pins were removed. `attach_interfaces` does the same for the links."""
         _make_folder(self.folder)
-        self._name_maps()
+        self._pin_maps()
 
-    def _name_maps(self) -> None:
+    def _pin_maps(self) -> None:
         self._name(self._addresses, "addresses")
         self._name(self._page, "words")  # last, so that its presence implies the rest
 
@@ -141,8 +141,8 @@ class Filter:
 
     def remove(self) -> None:
         """Detach the filter from all interfaces, unpin it and close it."""
-        for index in self._covered():
-            self._uncover_card(index)
+        for index in self._attached_interfaces():
+            self._detach_interface(index)
         for name in ("words", "addresses"):
             (self.folder / name).unlink(missing_ok=True)
         with suppress(FileNotFoundError):  # already unpinned
@@ -184,7 +184,7 @@ class Filter:
         If the node is excluded concurrently, the start counts as earlier, and the address is blocked.
         """
         epoch = self.epoch
-        kernel.put_entry(self._addresses, key_of(address), struct.pack("<Q", min(ordered_at or epoch, epoch)))
+        kernel.put_entry(self._addresses, address_key(address), struct.pack("<Q", min(ordered_at or epoch, epoch)))
         self._words[_CHANGES] += 1
 
     def block_address(self, address: str) -> None:
@@ -193,13 +193,13 @@ class Filter:
         A removed address can still transmit: packets may await neighbour resolution, and open IPv6 sockets keep using
         it.
         """
-        kernel.put_entry(self._addresses, key_of(address), struct.pack("<q", STOPPED))
+        kernel.put_entry(self._addresses, address_key(address), struct.pack("<q", STOPPED))
         self._words[_CHANGES] += 1
 
     def hide_address(self, address: str) -> bool:
         """Suppress ARP and neighbour advertisements for an address. Return False if it was started or stopped here."""
         try:
-            kernel.put_entry(self._addresses, key_of(address), struct.pack("<q", HIDDEN), new=True)
+            kernel.put_entry(self._addresses, address_key(address), struct.pack("<q", HIDDEN), new=True)
         except FileExistsError:
             return self._started(address) == HIDDEN
         return True
@@ -209,12 +209,12 @@ class Filter:
         return [address for address in self.addresses() if self._started(address) == HIDDEN]
 
     def drop_address(self, address: str) -> None:
-        kernel.drop_entry(self._addresses, key_of(address))
+        kernel.drop_entry(self._addresses, address_key(address))
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
         """Return the address's start epoch, STOPPED or HIDDEN, or None if it is not in the map."""
-        value = kernel.get_entry(self._addresses, key_of(address), 8)
+        value = kernel.get_entry(self._addresses, address_key(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
 
     def knows(self, address: str) -> bool:
@@ -236,18 +236,18 @@ class Filter:
         return [address for address in self.addresses() if self.is_stale(address)]
 
     def addresses(self) -> list[str]:
-        return sorted(address_of(key) for key in kernel.keys_of(self._addresses, 16))
+        return sorted(address_from_key(key) for key in kernel.keys_of(self._addresses, 16))
 
     # ------------------------------------------------------------- interfaces
 
-    def _program(self, card: Card) -> int:
+    def _program(self, card: EgressInterface) -> int:
         kind = card.ethernet, card.bridged
         if kind not in self._programs:
             code = lease_program(self._page, self._addresses, ethernet=card.ethernet, bridged=card.bridged)
             self._programs[kind] = kernel.load_program("hashell_lease", code)
         return self._programs[kind]
 
-    def _covered(self) -> list[int]:
+    def _attached_interfaces(self) -> list[int]:
         named = {int(path.name.partition("-")[2]) for path in self.folder.glob("*-*")}
         return sorted(named.union(self._links))
 
@@ -259,15 +259,15 @@ class Filter:
         """Return the cached descriptor of the interface's BPF link, or None."""
         if index not in self._links:
             try:
-                self._links[index] = kernel.pinned(self.folder / f"link-{index}")
+                self._links[index] = kernel.open_pinned(self.folder / f"link-{index}")
             except FileNotFoundError:
                 return None
-        if kernel.linked_card(self._links[index]) == index:
+        if kernel.linked_interface(self._links[index]) == index:
             return self._links[index]
         os.close(self._links.pop(index))
         return None
 
-    def cover_card(self, card: Card) -> None:
+    def attach_interface(self, card: EgressInterface) -> None:
         """Attach the filter to an interface's egress, replacing any earlier program, which may be another release's."""
         program, index = self._program(card), card.index
         known = self._renewed.get(index) == program
@@ -287,7 +287,7 @@ class Filter:
     def _new_link(self, index: int, program: int) -> int | None:
         """Create a tcx link, or return None on kernels before 6.6, which lack them."""
         try:
-            self._links[index] = kernel.link_to_card(program, index)
+            self._links[index] = kernel.link_to_interface(program, index)
         except OSError as error:
             if error.errno not in _OLD_KERNEL:
                 raise
@@ -301,7 +301,7 @@ class Filter:
             path.unlink(missing_ok=True)
             kernel.pin(descriptor, path)
 
-    def _uncover_card(self, index: int) -> None:
+    def _detach_interface(self, index: int) -> None:
         self._renewed.pop(index, None)
         if index in self._links:
             os.close(self._links.pop(index))
@@ -313,22 +313,22 @@ class Filter:
                 pass  # the interface is gone, and its filter with it
             (self.folder / f"tc-{index}").unlink()
 
-    def cover_cards(self, present: Iterable[Card]) -> None:
+    def attach_interfaces(self, present: Iterable[EgressInterface]) -> None:
         """Attach the filter to every interface that sends local traffic.
 
         Existing attachments stay, because the executor may be about to start an address there.
         """
         there = {card.index: card for card in present}
-        covered = self._covered()
+        covered = self._attached_interfaces()
         for index in covered:
             if index not in there:
-                self._uncover_card(index)
+                self._detach_interface(index)
         failures: list[OSError] = []  # one interface must not leave the others without the filter
         for card in there.values():
             if not card.speaks and card.index not in covered:
                 continue
             try:
-                self.cover_card(card)
+                self.attach_interface(card)
             except OSError as error:
                 if error.errno != errno.ENODEV:  # the interface was just removed
                     failures.append(error)

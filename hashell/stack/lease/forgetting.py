@@ -16,26 +16,26 @@ from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
-from hashell.stack.lease.filter import Filter, key_of, own_folder
+from hashell.stack.lease.filter import Filter, address_key, pin_directory
 from hashell.stack.lease.register import read_note
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
 
 _INSTANCES = 1024  # maximum consecutive addresses assumed for a unique_clone_address clone
-_PATIENCE = 20.0  # seconds to wait for the CIB manager
+_CIB_TIMEOUT = 20.0  # seconds to wait for the CIB manager
 
 
-class Kept(Exception):
+class ForgetRefused(Exception):
     """The address must stay in the lease filter; the message gives the reason and the remedy."""
 
 
-def present_cib(settings: NodeSettings) -> etree._Element:
+def query_live_cib(settings: NodeSettings) -> etree._Element:
     """Query the live CIB, which unlike the saved one has the operation history. Raises Kept."""
 
     async def ask() -> etree._Element:
         client = CibClient(settings, "hashelld")
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_CIB_TIMEOUT):
                 await client.connect()
                 return await client.query()
         finally:
@@ -44,7 +44,7 @@ def present_cib(settings: NodeSettings) -> etree._Element:
     try:
         return asyncio.run(ask())
     except (IpcError, CibError, TimeoutError):
-        raise Kept(
+        raise ForgetRefused(
             "cannot query the CIB to check whether a resource uses it; start the node and retry as root"
         ) from None
 
@@ -52,16 +52,18 @@ def present_cib(settings: NodeSettings) -> etree._Element:
 def forget(address: str, cib: etree._Element, notes: Path) -> None:
     """Remove an address from the lease filter, unless the cluster may run it elsewhere. Raises Kept and OSError."""
     if _is_configured(address, cib):
-        raise Kept("a resource uses it, so it may be active on another node; delete that resource first")
+        raise ForgetRefused("a resource uses it, so it may be active on another node; delete that resource first")
     note = notes / address
     known = note.exists()
     if known and _is_remembered(resource := read_note(note)[1], cib, note.stat().st_mtime):
         remedy = f"`hashell resource refresh {resource}` first"
-        raise Kept(f"the cluster still has the history of {resource} and will stop it when maintenance ends; {remedy}")
-    if (found := Filter.find(own_folder())) is not None:
+        raise ForgetRefused(
+            f"the cluster still has the history of {resource} and will stop it when maintenance ends; {remedy}"
+        )
+    if (found := Filter.find(pin_directory())) is not None:
         with closing(found):
             if found.deadline <= time.clock_gettime_ns(time.CLOCK_BOOTTIME):
-                raise Kept(
+                raise ForgetRefused(
                     "this node's lease has expired, so another node may have the address; reconnect it to the "
                     "cluster first"
                 )
@@ -69,7 +71,9 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
                 known = True
                 found.drop_address(address)
     if not known:
-        raise Kept("the cluster has not started it on this host; `hashell cluster health` lists the blocked addresses")
+        raise ForgetRefused(
+            "the cluster has not started it on this host; `hashell cluster health` lists the blocked addresses"
+        )
     note.unlink(missing_ok=True)
 
 
@@ -81,7 +85,7 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
     for pair in (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in ADDRESSES.values()):
         counted = pair in bases or pair.find("../nvpair[@name='unique_clone_address']") is not None
         with suppress(ValueError):
-            behind = int.from_bytes(key_of(address)) - int.from_bytes(key_of(pair.get("value", "")))
+            behind = int.from_bytes(address_key(address)) - int.from_bytes(address_key(pair.get("value", "")))
             if 0 <= behind < (_INSTANCES if counted else 1):
                 return True
     return False

@@ -13,19 +13,25 @@ from contextlib import suppress
 from pathlib import Path
 
 from hashell.stack.background import BackgroundTasks
-from hashell.stack.lease.cards import list_addresses, list_cards, read_news, watch_cards, watch_queues
-from hashell.stack.lease.doubles import Doubles
+from hashell.stack.lease.cards import (
+    list_addresses,
+    list_interfaces,
+    read_address_events,
+    watch_interfaces,
+    watch_queues,
+)
+from hashell.stack.lease.doubles import DuplicateAddresses
 from hashell.stack.lease.filter import HOME, Filter
-from hashell.stack.lease.listed import ListedAddresses
+from hashell.stack.lease.listed import AddressTracker
 from hashell.stack.lease.register import adopt
 
 # Seconds until a failed attachment is retried. Meanwhile the node has no lease.
-AGAIN = 1.0
+RETRY_SECONDS = 1.0
 
 log = logging.getLogger(__name__)
 
 
-class CardKeeper:
+class InterfaceWatcher:
     """Keeps the lease filter on all interfaces. `failure` is the reason if that is not so, or "".
 
     `notes` is the directory of the executor's address records.
@@ -36,10 +42,10 @@ class CardKeeper:
         self.failure = "the lease filter is not attached to its interfaces yet"
         self._filter = found
         self._news: socket.socket | None = None
-        self._listed: ListedAddresses | None = None
+        self._listed: AddressTracker | None = None
         self._wanted: tuple[str, ...] = ()
         self._elsewhere: tuple[str, ...] = ()
-        self.doubles = Doubles(found)
+        self.doubles = DuplicateAddresses(found)
         self._moves: list[tuple[str, bool]] = []  # unprocessed address events
         self._lost = False  # some events were lost
         self._watches_queues = False
@@ -68,7 +74,7 @@ class CardKeeper:
 
     def check(self) -> None:
         """Restore the filter's pins if they are missing; otherwise the executor would assume that there is no lease."""
-        if self._retry is None and not self._filter.is_named():
+        if self._retry is None and not self._filter.is_pinned():
             self._begin()
 
     async def close(self) -> None:
@@ -88,18 +94,18 @@ class CardKeeper:
 
     def _listen(self) -> socket.socket:
         if self._news is None:
-            self._news = watch_cards()
-            self._loop.add_reader(self._news.fileno(), self._hear)
+            self._news = watch_interfaces()
+            self._loop.add_reader(self._news.fileno(), self._handle_events)
         return self._news
 
-    def _hear(self) -> None:
+    def _handle_events(self) -> None:
         self._read()
         self._begin()
 
     def _read(self) -> None:
         assert self._news
         try:
-            self._moves += read_news(self._news)
+            self._moves += read_address_events(self._news)
         except OSError as error:
             log.warning("cannot read netlink interface events: %s", error.strerror)
             self._lost = True
@@ -121,7 +127,7 @@ class CardKeeper:
                 if self._listed is None:
                     present = await asyncio.to_thread(list_addresses)
                     self._read()
-                    self._listed = ListedAddresses(self._filter, present, self._moves)
+                    self._listed = AddressTracker(self._filter, present, self._moves)
                 moves, self._moves = self._moves, []
                 lost, self._lost = self._lost, False
                 await asyncio.to_thread(self._do, self._listed, self._wanted, moves, lost)
@@ -133,12 +139,12 @@ class CardKeeper:
             except OSError as error:
                 self._lost = True
                 self.failure = f"cannot attach the lease filter: {error.strerror or error}"
-                self._retry = self._retry or self._loop.call_later(AGAIN, self._try_again)
+                self._retry = self._retry or self._loop.call_later(RETRY_SECONDS, self._try_again)
 
-    def _do(self, listed: ListedAddresses, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
-        if not self._filter.is_named():
+    def _do(self, listed: AddressTracker, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
+        if not self._filter.is_pinned():
             log.warning("the lease filter's pins were removed from %s; pinning it again", HOME)
-            self._filter.name_again()
+            self._filter.pin_again()
         if self._notes is not None:
             adopt(self._filter, self._notes)
             self._notes = None
@@ -147,6 +153,6 @@ class CardKeeper:
             listed.look()
         listed.follow(wanted)
         try:
-            self._filter.cover_cards(list_cards())
+            self._filter.attach_interfaces(list_interfaces())
         finally:  # an interface may refuse the filter for good
             self.doubles.look(self._elsewhere)

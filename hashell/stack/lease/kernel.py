@@ -116,13 +116,13 @@ def pin(descriptor: int, path: Path) -> None:
     _call(_PIN, struct.pack("<QII", ctypes.addressof(text), descriptor, 0))
 
 
-def pinned(path: Path) -> int:
+def open_pinned(path: Path) -> int:
     """Open a pinned BPF object. Raises FileNotFoundError."""
     text = ctypes.create_string_buffer(os.fsencode(path))
     return _call(_GET, struct.pack("<QII", ctypes.addressof(text), 0, 0))
 
 
-def link_to_card(program: int, card: int) -> int:
+def link_to_interface(program: int, card: int) -> int:
     """Attach a program first on an interface's egress (tcx, Linux 6.6), and return the link descriptor."""
     return _call(_LINK_CREATE, struct.pack("<IIII", program, card, _EGRESS, _FIRST))
 
@@ -132,7 +132,7 @@ def relink(link: int, program: int) -> None:
     _call(_LINK_UPDATE, struct.pack("<IIII", link, program, 0, 0))
 
 
-def linked_card(link: int) -> int:
+def linked_interface(link: int) -> int:
     """Return the index of a link's interface, or 0 if the interface is gone."""
     info = ctypes.create_string_buffer(64)
     _call(_INFO, struct.pack("<IIQ", link, len(info), ctypes.addressof(info)))

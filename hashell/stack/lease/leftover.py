@@ -7,10 +7,10 @@ filter never opens on a timer.
 from __future__ import annotations
 
 from hashell.stack.lease.cards import list_addresses
-from hashell.stack.lease.filter import Filter, own_folder
+from hashell.stack.lease.filter import Filter, pin_directory
 
 
-def put_away(found: Filter) -> list[str]:
+def remove_if_unused(found: Filter) -> list[str]:
     """Remove the filter unless some of its addresses are still assigned, and return those. Raises OSError."""
     try:
         here = sorted(list_addresses().intersection(found.addresses()))
@@ -26,5 +26,5 @@ def put_away(found: Filter) -> list[str]:
 
 def release() -> list[str]:
     """Remove this network namespace's filter if possible; return the addresses that prevent it. Raises OSError."""
-    found = Filter.find(own_folder())
-    return [] if found is None else put_away(found)
+    found = Filter.find(pin_directory())
+    return [] if found is None else remove_if_unused(found)

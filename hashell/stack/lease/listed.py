@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from hashell.stack.lease.cards import list_addresses
-from hashell.stack.lease.filter import Filter, address_of, key_of
+from hashell.stack.lease.filter import Filter, address_from_key, address_key
 
 
-class ListedAddresses:
+class AddressTracker:
     """Updates the lease filter from address events. All methods except `has` may raise OSError.
 
     `present` are the addresses assigned as of the last event in `news`. Those events must still be passed to `heard`.
@@ -23,26 +23,26 @@ class ListedAddresses:
     def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:
         self._filter = found
         self._listed: dict[bytes, str] = {}
-        first = {key_of(address): came for address, came in reversed(news)}
-        here = {key_of(address) for address in present} | first.keys()
+        first = {address_key(address): came for address, came in reversed(news)}
+        here = {address_key(address) for address in present} | first.keys()
         # Addresses that predate the events may have been taken over elsewhere, so they are never unblocked here.
         self._here = {key for key in here if not first.get(key, False)}
 
     def has(self, address: str) -> bool:
         """Return whether the address is assigned to an interface."""
-        return key_of(address) in self._here
+        return address_key(address) in self._here
 
     def look(self) -> None:
         """Resynchronize with the kernel after events were lost."""
-        present = {key_of(address) for address in list_addresses()}
-        self.heard([(address_of(key), key in present) for key in present ^ self._here])
+        present = {address_key(address) for address in list_addresses()}
+        self.heard([(address_from_key(key), key in present) for key in present ^ self._here])
 
     def follow(self, addresses: Collection[str]) -> None:
         """Set the virtual IPs to track, ignoring invalid entries."""
         listed = {}
         for address in addresses:
             try:
-                listed[key_of(address)] = address
+                listed[address_key(address)] = address
             except ValueError:
                 continue
         if listed.keys() == self._listed.keys():
@@ -59,7 +59,7 @@ class ListedAddresses:
     def heard(self, news: Iterable[tuple[str, bool]]) -> None:
         """Apply (address, added) events to the filter."""
         for address, came in news:
-            key = key_of(address)
+            key = address_key(address)
             if came == (key in self._here):
                 continue
             self._here ^= {key}

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 HEARD_WITHIN = 60.0
 
 
-class Muteness:
+class BlockedAddresses:
     """Decides which addresses started before the node's exclusion are still reported as blocked.
 
     An assigned address always is. An unassigned one is reported for a minute after rejoining, because its services

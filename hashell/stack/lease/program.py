@@ -51,10 +51,10 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
         a.put(FP, _KEY, 8, 0)
         a.put(FP, _KEY + 8, 4, -0x10000)  # ::ffff:a.b.c.d
         _read(a, place, _KEY + 12, 4, ethernet)
-        _judge(a, words, addresses, "pass", hidden)
+        _emit_verdict(a, words, addresses, "pass", hidden)
     a.label("ipv6")
     _read(a, 8, _KEY, 16, ethernet)
-    _judge(a, words, addresses, "neighbour", "neighbour")
+    _emit_verdict(a, words, addresses, "neighbour", "neighbour")
     a.label("neighbour")
     _read(a, 6, _WORD, 1, ethernet)
     a.load(R1, FP, _WORD, 1)
@@ -68,7 +68,7 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
         a.jump_if(R1, "!=", 0, "pass")
     a.label("target")
     _read(a, 48, _KEY, 16, ethernet)
-    _judge(a, words, addresses, "pass", "stopped")
+    _emit_verdict(a, words, addresses, "pass", "stopped")
     if bridged:
         a.label("drop")
     a.label("stopped")
@@ -114,7 +114,7 @@ def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
     a.jump_if(R0, "!=", 0, "pass")
 
 
-def _judge(a: Assembler, words: int, addresses: int, other: str, hidden: str) -> None:
+def _emit_verdict(a: Assembler, words: int, addresses: int, other: str, hidden: str) -> None:
     """Emit the verdict for the address on the stack; jump to `other` if it is unknown, `hidden` if HIDDEN."""
     a.map(R1, addresses)
     a.copy(R2, FP)

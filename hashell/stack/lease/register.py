@@ -17,11 +17,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hashell.ra.address.guard import NotCovered
-from hashell.stack.lease.cards import list_addresses, list_cards
-from hashell.stack.lease.filter import OPEN, Filter, is_there, key_of, own_folder
+from hashell.stack.lease.cards import list_addresses, list_interfaces
+from hashell.stack.lease.filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 
 # Seconds to wait for the membership daemon to restore removed pins, and the polling interval.
-_PATIENCE, _PAUSE = 2.0, 0.05
+_REPIN_TIMEOUT, _PAUSE = 2.0, 0.05
 
 log = logging.getLogger(__name__)
 
@@ -40,8 +40,8 @@ class LeaseGuard:
         by now, and the controller will stop it here.
         """
         self._note(address, card, resource)
-        end = time.monotonic() + _PATIENCE
-        while self._covered and not is_there(own_folder()) and time.monotonic() < end:
+        end = time.monotonic() + _REPIN_TIMEOUT
+        while self._covered and not is_filter_pinned(pin_directory()) and time.monotonic() < end:
             time.sleep(_PAUSE)
         with _filter() as found:
             self._covered = found is not None
@@ -49,7 +49,7 @@ class LeaseGuard:
                 return
             try:
                 found.put_address(address, ordered_at)
-                _cover_card(found, card)
+                _ensure_attached(found, card)
             except (OSError, ValueError) as error:
                 if found.deadline != OPEN:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
@@ -60,7 +60,7 @@ class LeaseGuard:
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
                 found.put_address(address)
-                _cover_card(found, card)
+                _ensure_attached(found, card)
 
     def knows(self, address: str) -> bool:
         """Return whether the address has a record file."""
@@ -83,7 +83,7 @@ class LeaseGuard:
         with _filter() as found, suppress(OSError, ValueError):
             if found is None or not found.knows(address):
                 return
-            if key_of(address) in map(key_of, list_addresses()):
+            if address_key(address) in map(address_key, list_addresses()):
                 found.drop_address(address)
             else:
                 found.block_address(address)
@@ -110,14 +110,14 @@ def adopt(found: Filter, notes: Path) -> None:
             if not found.knows(note.name):
                 found.put_address(note.name)
                 with suppress(OSError):  # a removed interface has no addresses
-                    _cover_card(found, card)
+                    _ensure_attached(found, card)
 
 
 @contextmanager
 def _filter() -> Iterator[Filter | None]:
     """Open this node's filter for the duration of the block; yield None if there is none."""
     try:
-        found = Filter.find(own_folder())
+        found = Filter.find(pin_directory())
     except OSError:
         found = None
     try:
@@ -127,9 +127,9 @@ def _filter() -> Iterator[Filter | None]:
             found.close()
 
 
-def _cover_card(found: Filter, name: str) -> None:
+def _ensure_attached(found: Filter, name: str) -> None:
     """Attach the filter to an interface that may be too new for the membership daemon to have handled."""
     if name and not found.covers(socket.if_nametoindex(name)):
-        for card in list_cards():
+        for card in list_interfaces():
             if card.name == name and (card.speaks or card.bridged):
-                found.cover_card(card)
+                found.attach_interface(card)

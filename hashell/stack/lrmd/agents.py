@@ -16,11 +16,11 @@ from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.ra.process import RunningProcess
 from hashell.ra.redaction import redact_assignments, redact_values
-from hashell.ra.registry import AgentRegistry, agent_folder
+from hashell.ra.registry import AgentRegistry, agent_working_directory
 from hashell.ra.results import exit_reason, process_outcome
 from hashell.settings import NodeSettings
 from hashell.stack.effects import KillRun, RunAgent
-from hashell.stack.faults import tell_failure
+from hashell.stack.faults import report_task_failure
 from hashell.stack.lrmd.agentlog import AgentLog
 from hashell.stack.lrmd.effects import RunAlert
 
@@ -68,7 +68,7 @@ class AgentRuns:
                 self._finish(run, OperationResult(0, ExecStatus.CANCELLED))
             else:
                 del self._tasks[run]
-                tell_failure(task)
+                report_task_failure(task)
 
     def _finish(self, run: int, result: OperationResult) -> None:
         self._tasks.pop(run, None)
@@ -112,7 +112,10 @@ class AgentRuns:
         user = self._settings.user if os.geteuid() == 0 else None
         try:
             process = await RunningProcess.begin(
-                [asked.path], env={**os.environ, **given}, cwd=agent_folder(self._settings), user=user or None
+                [asked.path],
+                env={**os.environ, **given},
+                cwd=agent_working_directory(self._settings),
+                user=user or None,
             )
             result = process_outcome(await process.wait(asked.timeout), asked.timeout)
         except (OSError, KeyError, ValueError) as error:

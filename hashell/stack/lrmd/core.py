@@ -14,10 +14,10 @@ from dataclasses import dataclass, replace
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.diagnostics import quoted
+from hashell.model.diagnostics import quote_for_log
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.values import integer
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.ra.agent import AgentId
 from hashell.stack.effects import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
 from hashell.stack.lrmd.effects import RunAlert
@@ -54,7 +54,7 @@ class Executor:
         self._call_id = 0
         self._clients: dict[str, _Client] = {}
         self._left: list[str] = []  # disconnected cluster nodes whose connection another node took over
-        self._queues = Queues(self._tell)
+        self._queues = Queues(self._notify_result)
         self._resources = self._queues.resources
         self._alerts: dict[int, QueuedOperation] = {}
         self._alerts_told = 0
@@ -120,7 +120,7 @@ class Executor:
             return []
         handler = self._handlers.get(op)
         if handler is None:
-            text = f"unknown operation {quoted(op)} from {known.name or known.id}"
+            text = f"unknown operation {quote_for_log(op)} from {known.name or known.id}"
             return [LogLine("warning", text), self._reply(request, -messages.EOPNOTSUPP)]
         return handler(request)
 
@@ -154,10 +154,10 @@ class Executor:
         effects: list[Effect] = [ReplyClient(request.client.id, request.id, answer)]
         if rc == 0:
             client.name = element.get("lrmd_clientname") or client.id
-            effects += self._tell_of(client, takes_over=element.get("lrmd_is_ipc_provider") == "true")
+            effects += self._notify_new_client(client, takes_over=element.get("lrmd_is_ipc_provider") == "true")
         return effects
 
-    def _tell_of(self, new: _Client, *, takes_over: bool) -> list[Effect]:
+    def _notify_new_client(self, new: _Client, *, takes_over: bool) -> list[Effect]:
         """Notify the other clients of a new client.
 
         Cluster nodes are notified only of a takeover, because they fence this node on an unexpected notification.
@@ -167,12 +167,12 @@ class Executor:
 
     # --- resources
 
-    def _named(self, request: _Request) -> Resource | None:
+    def _find_resource(self, request: _Request) -> Resource | None:
         rsc = messages.find(request.element, "lrmd_rsc")
         return self._resources.get(rsc.get("lrmd_rsc_id") or "") if rsc is not None else None
 
     def _info(self, request: _Request) -> list[Effect]:
-        resource = self._named(request)
+        resource = self._find_resource(request)
         if resource is None:
             return [self._reply(request, -messages.ENODEV, "process_lrmd_get_rsc_info")]
         answer = messages.reply("process_lrmd_get_rsc_info", 0, request.call_id)
@@ -199,7 +199,7 @@ class Executor:
         return effects + self._broadcast(messages.generic_notify(0, request.call_id, "lrmd_rsc_register", name))
 
     def _unregister(self, request: _Request) -> list[Effect]:
-        resource = self._named(request)
+        resource = self._find_resource(request)
         if resource is None:
             # As in Pacemaker, unregistering an unknown resource succeeds, and clients wait for the event.
             rsc = messages.find(request.element, "lrmd_rsc")
@@ -292,7 +292,7 @@ class Executor:
         effects = self._queues.finished(run, result, now, wall)
         return [LogLine("debug", f"ignoring the result of unknown run {run}")] if effects is None else effects
 
-    def _tell(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
+    def _notify_result(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
         """Send an operation's result to its client, or to all privileged clients."""
         event = messages.result_event(op, kind)
         if op.options & NOTIFY_ORIG_ONLY:
@@ -332,7 +332,7 @@ class Executor:
         if result.rc or result.status != ExecStatus.DONE:
             reason = result.reason or result.output.strip()[-200:] or f"it returned {result.rc}"
             effects.append(LogLine("warning", f"alert {op.resource} failed: {reason}"))
-        return effects + self._tell(op, "lrmd_alert_exec")
+        return effects + self._notify_result(op, "lrmd_alert_exec")
 
     def _metadata(self, request: _Request) -> list[Effect]:
         rsc = messages.find(request.element, "lrmd_rsc")
@@ -345,16 +345,16 @@ class Executor:
 
     def metadata(self, agent: AgentId, text: str | None, reason: str = "") -> list[Effect]:
         """Answer the requests waiting for an agent's metadata. On failure, `text` is None and `reason` is set."""
-        return [self._tell_metadata(request, agent, text, reason) for request in self._wait_for_metadata.pop(agent)]
+        return [self._metadata_reply(request, agent, text, reason) for request in self._wait_for_metadata.pop(agent)]
 
-    def _tell_metadata(self, request: _Request, agent: AgentId, text: str | None, reason: str) -> Effect:
+    def _metadata_reply(self, request: _Request, agent: AgentId, text: str | None, reason: str) -> Effect:
         rc = 0 if text is not None else -messages.ENODEV
         answer = messages.reply("process_lrmd_rsc_metadata", rc, request.call_id)
         messages.describe_agent(answer, agent)
         if reason:
-            answer.set("lrmd_rsc_exit_reason", representable(reason))
+            answer.set("lrmd_rsc_exit_reason", replace_invalid_xml(reason))
         if text is not None:
-            etree.SubElement(answer, "lrmd_calldata").text = representable(text)
+            etree.SubElement(answer, "lrmd_calldata").text = replace_invalid_xml(text)
         return ReplyClient(request.client.id, request.id, answer)
 
     def check_invariants(self) -> None:

@@ -6,19 +6,19 @@ import asyncio
 import logging
 
 from hashell.model.diagnostics import HashellError
-from hashell.ra.address.keeper import AddressKeeper
+from hashell.ra.address.keeper import AddressDispatcher
 from hashell.ra.classes import AgentClass
 from hashell.ra.ocf import OcfClass
 from hashell.ra.stonith import StonithClass
 from hashell.settings import NodeSettings
 from hashell.stack.lease.register import LeaseGuard
 from hashell.stack.lrmd.fencing import FenceResources
-from hashell.stack.lrmd.frame import ExecutorFrame
+from hashell.stack.lrmd.frame import ExecutorBase
 
 log = logging.getLogger(__name__)
 
 
-class ExecutorDaemon(ExecutorFrame):
+class ExecutorDaemon(ExecutorBase):
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "lrmd")
 
@@ -28,7 +28,7 @@ class ExecutorDaemon(ExecutorFrame):
             if isinstance(klass, StonithClass):
                 klass.runner = fencing.run
             elif isinstance(klass, OcfClass) and not self.settings.embedded:  # embedded nodes only simulate IPs
-                klass.addresses = self.own(AddressKeeper(LeaseGuard(self.settings.address_dir)))
+                klass.addresses = self.own(AddressDispatcher(LeaseGuard(self.settings.address_dir)))
         return classes
 
     def _fencer_lost(self) -> None:

@@ -31,7 +31,7 @@ log = logging.getLogger(__name__)
 _START_STATE = "PCMK_node_start_state"
 
 
-class ExecutorFrame(Daemon[Executor]):
+class ExecutorBase(Daemon[Executor]):
     """Base class of the executor daemons. It runs the agent classes that `choose_classes` selects."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, name: str) -> None:
@@ -58,7 +58,7 @@ class ExecutorFrame(Daemon[Executor]):
 
     async def start(self) -> None:
         self.settings.agent_dir.mkdir(parents=True, exist_ok=True)
-        await self._record.end_former()
+        await self._record.kill_orphans()
         await self.listen()
         self.tasks.start(serve_tools(self.settings))
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from hashell.ra.environment import tools_socket
 from hashell.ra.process import RunningProcess
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 _SERVER = "hashell.agenttools.server"
 _PAUSE_SECONDS = 60.0
@@ -32,7 +32,7 @@ async def serve_tools(settings: NodeSettings) -> None:
             with _listener(path) as listener:
                 failure = ""
                 while not failure:
-                    await _called(listener)
+                    await _wait_for_call(listener)
                     failure = await _run_server(listener)
             log.warning(
                 "the agent tool server failed; calls such as crm_attribute will be slower for a while: %s", failure
@@ -58,7 +58,7 @@ def _listener(path: Path) -> socket.socket:
     return listener
 
 
-async def _called(listener: socket.socket) -> None:
+async def _wait_for_call(listener: socket.socket) -> None:
     loop, called = asyncio.get_running_loop(), asyncio.Event()
     loop.add_reader(listener, called.set)
     try:
@@ -69,7 +69,7 @@ async def _called(listener: socket.socket) -> None:
 
 async def _run_server(listener: socket.socket) -> str:
     """Run the tool server until it exits; return its error message, or "" on success."""
-    environment = with_our_code(os.environ)
+    environment = with_hashell_pythonpath(os.environ)
     try:
         process = await RunningProcess.begin(
             python_command(_SERVER), env=environment, cwd=Path("/"), stdin=listener.fileno()

@@ -78,7 +78,7 @@ class RingNode:
       cpg_mcast(client, data, now), cpg_partial(client, data, total, kind, now)
         `client` is any number the caller chose for a connection, `group` bytes of at most 128 (Pacemaker's names
         include the final NUL: b"cib\\0"). Refusals raise effects.Refused(code), code a cs_error_t: 6 = try again
-        (see `room()`), 12 not joined, 14 joined already.
+        (see `has_room()`), 12 not joined, 14 joined already.
       call(function)                    run function() that works on a service (node.cmap, node.votes, node.cfg)
                                         and return the effects it caused
 
@@ -161,7 +161,7 @@ class RingNode:
         elif name == _TIMER_SILENCE:
             # If the ring has dissolved in the meantime, skip it and report the next one.
             if self.totem.state is State.OPERATIONAL:
-                self._tell()
+                self._report_new_ring()
         else:
             self.totem.timer(name, now)
         return self._take()
@@ -172,7 +172,7 @@ class RingNode:
         return self._take()
 
     def cpg_join(self, client: int, group: bytes, pid: int, now: float, flags: int = 0) -> list[Effect]:
-        self._need_room()
+        self._require_room()
         self.cpg.join(client, group, pid, flags)
         return self._take()
 
@@ -185,35 +185,35 @@ class RingNode:
         return self._take()
 
     def cpg_mcast(self, client: int, data: bytes, now: float) -> list[Effect]:
-        self._need_room()
+        self._require_room()
         self.cpg.mcast(client, data)
         return self._take()
 
     def cpg_partial(self, client: int, data: bytes, total: int, kind: int, now: float) -> list[Effect]:
-        self._need_room()
+        self._require_room()
         self.cpg.partial_mcast(client, data, total, kind)
         return self._take()
 
     def reconfigure(self, config: RingConfig) -> None:
         """Adopt a changed configuration; node id and MTU stay as they were at the start. Use through call()."""
         self.config = config
-        self._set_pace()
+        self._apply_timing()
         if self.votes and config.votes:
             self.votes.reload(config.votes)
 
-    def hasten(self, brisk: bool) -> None:
+    def set_fast_timing(self, brisk: bool) -> None:
         """Switch to the faster Totem timers that fencing leases need, or back to the normal ones."""
         if brisk != self._brisk:
             self._brisk = brisk
-            self._set_pace()
+            self._apply_timing()
 
     def choose_token(self, seconds: float) -> None:
         """Apply the token timeout that the members agreed on. 0 selects the value in corosync.conf."""
         self._token = seconds
-        self._set_pace()
+        self._apply_timing()
 
-    def _set_pace(self) -> None:
-        self.totem.reconfigure(self.timing.brisk() if self._brisk else self.timing)
+    def _apply_timing(self) -> None:
+        self.totem.reconfigure(self.timing.with_lease_timing() if self._brisk else self.timing)
 
     # ------------------------------------------------------------------ state
 
@@ -246,7 +246,7 @@ class RingNode:
         """True at startup and after each membership change, until the services have synchronised."""
         return self.packer.synchronising
 
-    def room(self) -> bool:
+    def has_room(self) -> bool:
         """Return whether the send queue has room for another client message."""
         queued = len(self.totem.new_queue) * self.packer.net_mtu
         return queued + self.packer.waiting_bytes + self._held_bytes < QUEUE_BYTES - MAX_MESSAGE
@@ -301,17 +301,17 @@ class RingNode:
         self._park_unsent()
         self._out.append(SyncState(True))
         self._untold = members, ring
-        if self._is_gathered(members):
+        if self._is_merged_majority(members):
             self._silent_until = max(self._silent_until, self._now + self.silence)
         if self._now < self._silent_until:
             self.sync.expect()
             self._out.append(SetTimer(_TIMER_SILENCE, self._silent_until - self._now))
         else:
-            self._tell()
+            self._report_new_ring()
 
     # -------------------------------------------------------------- internals
 
-    def _is_gathered(self, members: tuple[int, ...]) -> bool:
+    def _is_merged_majority(self, members: tuple[int, ...]) -> bool:
         """Return whether `members` is a majority although no majority came from a single previous ring.
 
         In that case a restarted member may until just now have shared a ring with another node, whose loss no current
@@ -321,7 +321,7 @@ class RingNode:
         rings = [ring for ring in self.totem.origins if ring != NO_RING]
         return 2 * len(members) > configured >= 2 * max(map(rings.count, rings), default=0)
 
-    def _tell(self) -> None:
+    def _report_new_ring(self) -> None:
         """Report the pending new ring to the services and start their synchronisation."""
         if self._untold is None:
             return
@@ -334,8 +334,8 @@ class RingNode:
         self._out.clear()
         return effects
 
-    def _need_room(self) -> None:
-        if not self.room():
+    def _require_room(self) -> None:
+        if not self.has_room():
             raise Refused(CsError.TRY_AGAIN)
 
     def _sync_call(self, function: Callable[..., Any], *args: Any) -> None:

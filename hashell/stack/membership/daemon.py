@@ -17,16 +17,16 @@ from hashell.stack.corosyncconf.links import crypto_names, link_numbers
 from hashell.stack.corosyncconf.nodes import ConfNode, find_local, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf, printable
 from hashell.stack.localfiles import read_text
-from hashell.stack.membership.effective import RingFacts, ring_facts, short_times
+from hashell.stack.membership.effective import EffectiveConfig, build_effective_config, find_short_timeouts
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.ipc.services import local_services
-from hashell.stack.membership.lateness import Lateness
+from hashell.stack.membership.lateness import LatencyHistory
 from hashell.stack.membership.leaseholder import LeaseHolder
 from hashell.stack.membership.memory import lock_memory
-from hashell.stack.membership.names import Names
+from hashell.stack.membership.names import NameResolver
 from hashell.stack.membership.priority import raise_priority
 from hashell.stack.membership.storage import RingStorage
-from hashell.stack.membership.tokenkeeper import TokenKeeper
+from hashell.stack.membership.tokenkeeper import TokenTuner
 from hashell.stack.membership.transport.knet.fromconf import check_key, knet_config
 
 log = logging.getLogger("membership")
@@ -49,7 +49,7 @@ def read_conf(settings: NodeSettings) -> Conf:
     return conf
 
 
-def resolve(conf: Conf, nodes: list[ConfNode], names: Names) -> dict[int, tuple[str, ...]]:
+def resolve(conf: Conf, nodes: list[ConfNode], names: NameResolver) -> dict[int, tuple[str, ...]]:
     """Return each node's numeric addresses in link order. Raises HashellError if a name does not resolve."""
     numbers = link_numbers(conf, nodes)
     return {
@@ -58,7 +58,7 @@ def resolve(conf: Conf, nodes: list[ConfNode], names: Names) -> dict[int, tuple[
     }
 
 
-def _resolve(conf: Conf, node: ConfNode, link: int, name: str, names: Names) -> str:
+def _resolve(conf: Conf, node: ConfNode, link: int, name: str, names: NameResolver) -> str:
     prefer = socket.AF_INET if conf.text("totem.ip_version", "ipv6-4") in ("ipv4", "ipv4-6") else socket.AF_UNSPEC
     try:
         return names.address(name, prefer)
@@ -94,7 +94,7 @@ def read_key(settings: NodeSettings, conf: Conf) -> bytes:
     raise HashellError(ConfRule(place=place, problem=problem, advice=advice))
 
 
-def is_local(address: str, names: Names) -> bool:
+def is_local(address: str, names: NameResolver) -> bool:
     """Return whether a socket on this host can bind to the address or host name."""
     try:
         family, kind, _, _, where = socket.getaddrinfo(names.address(address), 0, type=socket.SOCK_DGRAM)[0]
@@ -105,7 +105,7 @@ def is_local(address: str, names: Names) -> bool:
     return True
 
 
-def load(settings: NodeSettings, names: Names) -> RingFacts:
+def load(settings: NodeSettings, names: NameResolver) -> EffectiveConfig:
     """Load this node's effective configuration from corosync.conf. Raises HashellError or NamesUnknown."""
     conf = read_conf(settings)
     barriers = RingStorage(settings.ring_dir, local_node(settings, conf, names).nodeid)
@@ -118,22 +118,22 @@ def load(settings: NodeSettings, names: Names) -> RingFacts:
 def check_conf(settings: NodeSettings) -> list[Diagnostic]:
     """Validate corosync.conf before the node starts and return its warnings. Raises HashellError."""
     conf = read_conf(settings)
-    _derive(settings, conf, 0, Names())
+    _derive(settings, conf, 0, NameResolver())
     return list(conf.warnings)
 
 
-def local_node(settings: NodeSettings, conf: Conf, names: Names) -> ConfNode:
+def local_node(settings: NodeSettings, conf: Conf, names: NameResolver) -> ConfNode:
     """Return the nodelist entry of this host. Raises HashellError."""
     nodes, host = required_nodes(conf), os.uname().nodename
     return find_local(conf, nodes, settings.name, host, lambda address: is_local(address, names))
 
 
-def _derive(settings: NodeSettings, conf: Conf, barrier: int, names: Names) -> RingFacts:
+def _derive(settings: NodeSettings, conf: Conf, barrier: int, names: NameResolver) -> EffectiveConfig:
     nodes = read_nodes(conf)
     wanted = local_node(settings, conf, names)
     local = next(node for node in nodes if node.nodeid == wanted.nodeid)
-    facts = ring_facts(conf, nodes, local, barrier)
-    conf.warnings += short_times(conf, nodes)
+    facts = build_effective_config(conf, nodes, local, barrier)
+    conf.warnings += find_short_timeouts(conf, nodes)
     addresses = resolve(conf, nodes, names)
     facts = replace(facts, config=replace(facts.config, addresses=addresses))
     if facts.transport == "knet":
@@ -145,9 +145,9 @@ def _derive(settings: NodeSettings, conf: Conf, barrier: int, names: Names) -> R
 
 def ring_host(settings: NodeSettings) -> RingHost:
     """Create the RingHost and its services from corosync.conf, without starting them. Raises HashellError."""
-    names = Names()
+    names = NameResolver()
     host = RingHost(settings, lambda: load(settings, names), names)
-    host.serve([LeaseHolder(host), TokenKeeper(host), *local_services(host)])
+    host.serve([LeaseHolder(host), TokenTuner(host), *local_services(host)])
     return host
 
 
@@ -170,7 +170,7 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
         log.info("scheduling: %s", raise_priority(real_time, chosen.get("priority", "max")))
         log.info("memory: %s", lock_memory())
     # Scheduling latency during startup, before the priority was raised, is not representative.
-    host.stalls.lateness = Lateness()
+    host.stalls.lateness = LatencyHistory()
     log.info("ring daemon of node %d (%s) is up", host.node.node_id, host.facts.local.label)
     waiting = [asyncio.ensure_future(e.wait()) for e in (stop, host.stopping)]
     await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)

@@ -14,7 +14,7 @@ from hashell.stack.corosyncconf.keys import LOWER_BOUNDS
 from hashell.stack.corosyncconf.links import crypto_names, link_numbers, ping_times
 from hashell.stack.corosyncconf.nodes import ConfNode
 from hashell.stack.corosyncconf.parser import Conf
-from hashell.stack.corosyncconf.timing import LEAST_PONG, default_consensus, least_consensus
+from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS, default_consensus, min_consensus
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
 from hashell.stack.membership.totem.variables import QUEUE_SLOTS
@@ -39,14 +39,14 @@ _CONSTANTS = {
     "miss_count_const": 5,
 }
 
-MOST = 0xFFFFFFFF  # largest value that fits on the wire and in cmap
+MAX_UINT32 = 0xFFFFFFFF  # largest value that fits on the wire and in cmap
 
 # the implemented Corosync services, by service id
 SERVICES = {0: "cmap", 1: "cfg", 2: "cpg", 3: "quorum", 5: "votequorum"}
 
 
 @dataclass(frozen=True, slots=True)
-class RingFacts:
+class EffectiveConfig:
     """One node's effective configuration, derived from corosync.conf."""
 
     local: ConfNode
@@ -64,7 +64,7 @@ class RingFacts:
         return {node: links[0] for node, links in self.config.addresses.items()}
 
 
-def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
+def compute_totem_values(conf: Conf, node_count: int) -> dict[str, int]:
     """Return the effective Totem settings, with times in ms. Raises HashellError if one is out of range."""
     values = {key: conf.number(f"totem.{key}", default) for key, default in _CONSTANTS.items()}
     for key in ("window_size", "max_messages"):
@@ -85,8 +85,8 @@ def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
             errors.append(
                 ConfRule(place=conf.place(f"totem.{key}"), problem=problem, advice=f"raise totem.{key}{derived}")
             )
-    for key in (key for key, value in values.items() if value > MOST):
-        problem = f"The {key} parameter ({values[key]}) may not be more than {MOST}."
+    for key in (key for key, value in values.items() if value > MAX_UINT32):
+        problem = f"The {key} parameter ({values[key]}) may not be more than {MAX_UINT32}."
         errors.append(ConfRule(place=conf.place(f"totem.{key}"), problem=problem, advice="lower it, or totem.token"))
     if values["window_size"] + values["max_messages"] >= QUEUE_SLOTS:
         problem = f"window_size and max_messages together may not be {QUEUE_SLOTS} or more"
@@ -105,22 +105,22 @@ def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
     return values
 
 
-def short_times(conf: Conf, nodes: Sequence[ConfNode]) -> list[Diagnostic]:
+def find_short_timeouts(conf: Conf, nodes: Sequence[ConfNode]) -> list[Diagnostic]:
     """Return warnings for timeouts that work with hashell but are too short for a Corosync member.
 
     Raises HashellError if a Totem setting is out of range.
     """
     found: list[Diagnostic] = []
-    values = milliseconds(conf, len(nodes))
-    least = least_consensus(values["token"], len(nodes))
+    values = compute_totem_values(conf, len(nodes))
+    least = min_consensus(values["token"], len(nodes))
     if values["consensus"] < least:
         place = conf.place("totem.consensus")
         found.append(ShortConsensus(place=place, consensus=values["consensus"], least=least))
     for link in link_numbers(conf, nodes) if conf.text("totem.transport", "knet") == "knet" else ():
         _interval, timeout = ping_times(conf, link, values["token"])
-        if timeout < LEAST_PONG:
+        if timeout < MIN_PING_TIMEOUT_MS:
             place = conf.place(f"totem.interface.{link}.knet_ping_timeout")
-            found.append(ShortPings(place=place, link=link, timeout=timeout, least=LEAST_PONG))
+            found.append(ShortPings(place=place, link=link, timeout=timeout, least=MIN_PING_TIMEOUT_MS))
     return found
 
 
@@ -151,13 +151,13 @@ def check_totem(conf: Conf) -> None:
         raise HashellError(*errors)
 
 
-def _device_patience(conf: Conf) -> float:
+def _device_sync_timeout(conf: Conf) -> float:
     """Return how many seconds the quorum device may delay the synchronisation of a new ring."""
     return conf.number("quorum.device.sync_timeout", 30000) / 1000 if conf.has("quorum.device.model") else 0.0
 
 
 def totem_config(conf: Conf, node_id: int, members: tuple[int, ...]) -> TotemConfig:
-    v = milliseconds(conf, len(members))
+    v = compute_totem_values(conf, len(members))
     return TotemConfig(
         node_id,
         members,
@@ -178,7 +178,7 @@ def totem_config(conf: Conf, node_id: int, members: tuple[int, ...]) -> TotemCon
         miss_count_const=v["miss_count_const"],
         net_mtu=v["netmtu"] - NET_MTU_OVERHEAD,
         cancel_token_hold_on_retransmit=conf.text("totem.cancel_token_hold_on_retransmit") == "yes",
-        sync_patience=_device_patience(conf),
+        sync_patience=_device_sync_timeout(conf),
     )
 
 
@@ -203,7 +203,7 @@ def vote_config(conf: Conf, local: ConfNode, nodes: list[ConfNode], barrier: int
             bool(conf.number("quorum.device.master_wins")),
         )
     total += device.votes if device else 0
-    if total > MOST:
+    if total > MAX_UINT32:
         problem = f"the total of {total} votes is too large"
         raise HashellError(ConfRule(place=conf.place("nodelist"), problem=problem, advice="lower quorum_votes"))
     expected = conf.number("quorum.expected_votes", total)
@@ -237,7 +237,7 @@ _NOT_SHOWN = ("netmtu", "token_coefficient")
 
 def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> dict[str, CmapValue]:
     """Return the cmap keys added at runtime: effective values and keys that clients expect (section 6.4)."""
-    effective = milliseconds(conf, len(facts_nodes))
+    effective = compute_totem_values(conf, len(facts_nodes))
     prefix = "runtime.config.totem."
     keys = {f"{prefix}{k}": number(CmapType.U32, v) for k, v in effective.items() if k not in _NOT_SHOWN}
     for flag, default in (("block_unlisted_ips", "yes"), ("cancel_token_hold_on_retransmit", "no")):
@@ -250,7 +250,7 @@ def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> d
         ("knet_mtu", CmapType.U32, 0),
         ("knet_pmtud_interval", CmapType.U32, 30),
     ):
-        value = min(MOST, conf.number(f"totem.{key}", default_number))
+        value = min(MAX_UINT32, conf.number(f"totem.{key}", default_number))
         # Corosync parses all of these as unsigned, but stores the compression level as signed.
         keys[prefix + key] = number(kind, (value + 2**31) % 2**32 - 2**31 if kind is CmapType.I32 else value)
     for index, link in enumerate(link_numbers(conf, facts_nodes)):
@@ -268,7 +268,7 @@ def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> d
     return keys
 
 
-def ring_facts(conf: Conf, nodes: list[ConfNode], local: ConfNode, barrier: int = 0) -> RingFacts:
+def build_effective_config(conf: Conf, nodes: list[ConfNode], local: ConfNode, barrier: int = 0) -> EffectiveConfig:
     """Build the effective configuration of node `local`. Raises HashellError if it is invalid."""
     check_totem(conf)
     members = tuple(sorted(n.nodeid for n in nodes))
@@ -278,7 +278,7 @@ def ring_facts(conf: Conf, nodes: list[ConfNode], local: ConfNode, barrier: int 
         {n.nodeid: n.addresses for n in nodes},
         conf.number("totem.config_version"),
     )
-    return RingFacts(
+    return EffectiveConfig(
         local,
         tuple(nodes),
         config,

@@ -15,7 +15,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack import effects as common
 from hashell.stack.background import BackgroundTasks
-from hashell.stack.corosyncconf.atstart import is_kept
+from hashell.stack.corosyncconf.atstart import is_restart_only
 from hashell.stack.effects import Effect
 from hashell.stack.faults import internal_error, is_refused
 from hashell.stack.lease.clocks import not_after_now, steady_time
@@ -23,8 +23,8 @@ from hashell.stack.membership import effects as ring
 from hashell.stack.membership.cfg.core import ACTIVATE
 from hashell.stack.membership.clocks import read_clocks
 from hashell.stack.membership.core import RingNode
-from hashell.stack.membership.effective import RingFacts
-from hashell.stack.membership.names import Names, NamesUnknown
+from hashell.stack.membership.effective import EffectiveConfig
+from hashell.stack.membership.names import NameNotResolved, NameResolver
 from hashell.stack.membership.rejections import Rejections
 from hashell.stack.membership.stalls import Stalls
 from hashell.stack.membership.storage import RingStorage
@@ -35,7 +35,7 @@ from hashell.stack.membership.transport.udpu import UdpuTransport
 from hashell.stack.runtime import log_level
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
-COMPLAINTS = 1000
+MAX_LOGGED_REJECTIONS = 1000
 CONFIGURED = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "runtime.config.")
 
 log = logging.getLogger("membership")
@@ -53,7 +53,7 @@ class LocalService(Protocol):
     def effect(self, effect: Effect) -> None: ...
 
 
-def _tell_all(wanting: Sequence[Callable[[Effect], None]], effect: Effect) -> None:
+def _dispatch_to_all(wanting: Sequence[Callable[[Effect], None]], effect: Effect) -> None:
     for service in wanting:
         service(effect)
 
@@ -65,7 +65,7 @@ class RingHost:
     resolves host names through `names`.
     """
 
-    def __init__(self, settings: NodeSettings, load: Callable[[], RingFacts], names: Names) -> None:
+    def __init__(self, settings: NodeSettings, load: Callable[[], EffectiveConfig], names: NameResolver) -> None:
         self.settings = settings
         self._load = load
         self._names = names
@@ -102,18 +102,18 @@ class RingHost:
         self.services += services
         for kind in {kind: None for service in services for kind in service.effects}:
             wanting = [service.effect for service in services if kind in service.effects]
-            self._actions[kind] = wanting[0] if len(wanting) == 1 else partial(_tell_all, wanting)
+            self._actions[kind] = wanting[0] if len(wanting) == 1 else partial(_dispatch_to_all, wanting)
 
     def _make_transport(self) -> KnetTransport | UdpuTransport:
         facts = self.facts
         if facts.knet:
-            return KnetTransport(facts.knet, self._packet, self._rejected, self._link_changed)
+            return KnetTransport(facts.knet, self._handle_packet, self._record_rejection, self._link_changed)
         return UdpuTransport(
             facts.local.nodeid,
             facts.first_addresses,
             facts.port,
-            self._packet,
-            self._rejected,
+            self._handle_packet,
+            self._record_rejection,
             lambda node: self.perform(self.node.refused(node)),
             facts.block_unlisted,
         )
@@ -125,9 +125,9 @@ class RingHost:
             common.SetTimer: lambda e: timers.set(e.name, e.seconds),
             common.CancelTimer: lambda e: timers.cancel(e.name),
             common.LogLine: lambda e: log.log(log_level(e.level), "%s", e.text, extra={"event": e.event}),
-            ring.StoreRingId: lambda e: self._store(self.storage.take_ring_seq, e.seq),
+            ring.StoreRingId: lambda e: self._store(self.storage.reserve_ring_seq, e.seq),
             ring.StoreExpectedVotes: lambda e: self._store(self.storage.store_expected_votes, e.expected),
-            ring.FlushSockets: lambda e: self._flushed(transport.flush()),
+            ring.FlushSockets: lambda e: self._log_flush(transport.flush()),
             ring.ReloadConfig: lambda e: self.reload(),
             ring.ChangeKey: lambda e: self._change_key(e.phase),
             common.Exit: lambda e: self.stop(e.code),
@@ -213,7 +213,7 @@ class RingHost:
         for effect in effects:
             actions[type(effect)](effect)
 
-    def _packet(self, data: bytes, source: str) -> None:
+    def _handle_packet(self, data: bytes, source: str) -> None:
         arrival = not_after_now(), steady_time()
         rotations = self.node.totem.rotations
         if self.timers.overdue("token"):
@@ -222,12 +222,12 @@ class RingHost:
             self._notice_stall()
             self.timers.catch_up("token")
         if is_refused(self.settings, data):
-            self._rejected("refused", source, "the same packet crashed this daemon before")
+            self._record_rejection("refused", source, "the same packet crashed this daemon before")
             return
         try:
             effects = self.node.packet(data, source, self.now())
         except PacketError as error:
-            self._rejected(error.kind, source, error.text)
+            self._record_rejection(error.kind, source, error.text)
             return
         except Exception as error:
             internal_error(error, f"cannot handle a packet from {source}", data)
@@ -243,20 +243,20 @@ class RingHost:
         new, old = (number(CmapType.U8, int(value)) for value in (up, not up))
         self.perform(self.node.call(lambda: self.node.cmap.announce(name, new, old)))
 
-    def _rejected(self, kind: str, source: str, text: str) -> None:
+    def _record_rejection(self, kind: str, source: str, text: str) -> None:
         """Count a rejected packet, and log the first one of each kind from each sender."""
         count = self.garbage.get(kind, 0)
         self.garbage[kind] = count + 1
         self.rejections.record(source, kind, self.now())
         key = (kind, source)
-        if key not in self._complained and len(self._complained) < COMPLAINTS:
+        if key not in self._complained and len(self._complained) < MAX_LOGGED_REJECTIONS:
             self._complained.add(key)
             log.warning("Message received from %s was ignored: %s (%s, logged once)", source, text, kind)
 
     def _timer(self, name: str) -> None:
         self.perform(self.node.timer(name, self.now()))
 
-    def _flushed(self, count: int) -> None:
+    def _log_flush(self, count: int) -> None:
         if count:
             log.info("discarded %d queued Totem packets", count)
 
@@ -273,10 +273,10 @@ class RingHost:
         host name must be resolved.
         """
         self._read_conf()
-        if self._names.has_open_questions():
-            self._tasks.start(self._ask_for_names())
+        if self._names.has_pending_lookups():
+            self._tasks.start(self._resolve_names())
 
-    async def _ask_for_names(self) -> None:
+    async def _resolve_names(self) -> None:
         if await self._names.ask():
             self._read_conf()
 
@@ -293,7 +293,7 @@ class RingHost:
         cmap.put_number("config.reload_in_progress", CmapType.U8, 1)
         try:
             facts = self._load()
-        except NamesUnknown:
+        except NameNotResolved:
             return
         except (HashellError, OSError) as error:
             log.error("configuration not reloaded: %s", error)
@@ -304,19 +304,19 @@ class RingHost:
             self.perform(self.node.call(lambda: status(1, "")))
         self.perform(self.node.call(lambda: cmap.put_number("config.reload_in_progress", CmapType.U8, 0)))
 
-    def _adopt(self, facts: RingFacts) -> None:
+    def _adopt(self, facts: EffectiveConfig) -> None:
         self.facts = facts
         node = self.node
         node.reconfigure(facts.config)
         self._adopt_links()
-        node.cmap.replace_all(self._without_kept(facts.keys), CONFIGURED)
+        node.cmap.replace_all(self._preserve_restart_only_keys(facts.keys), CONFIGURED)
         node.cmap.new_version(facts.config.config_version)
 
-    def _without_kept(self, fresh: Mapping[str, CmapValue]) -> dict[str, CmapValue]:
+    def _preserve_restart_only_keys(self, fresh: Mapping[str, CmapValue]) -> dict[str, CmapValue]:
         """Return the reloaded cmap keys, keeping the old values of settings that require a restart."""
         old, keys = self.node.cmap.values, dict(fresh)
         for key in sorted({*old, *fresh}):
-            if is_kept(key) and old.get(key) != fresh.get(key):
+            if is_restart_only(key) and old.get(key) != fresh.get(key):
                 log.warning("%s has changed in corosync.conf; the change takes effect only after a restart", key)
                 keys.pop(key, None)
                 if key in old:

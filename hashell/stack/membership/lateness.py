@@ -8,10 +8,10 @@ those: of twenty 50 ms pauses, a 10 Hz timer saw six and a 100 Hz timer saw all,
 from __future__ import annotations
 
 _MINUTES = 60
-_ASIDE = 20  # one in this many minutes is dropped as an outlier
+_MINUTES_PER_OUTLIER = 20  # one in this many minutes is dropped as an outlier
 
 
-class Lateness:
+class LatencyHistory:
     """The longest delay in each minute of the last hour, of the process or of something that it waits for."""
 
     def __init__(self) -> None:
@@ -26,17 +26,17 @@ class Lateness:
 
     def worst(self, steady: float) -> float:
         """Return the longest delay of the last hour in seconds, or 0 if none was recorded."""
-        return max(self._counting(steady), default=0.0)
+        return max(self._recent_maxima(steady), default=0.0)
 
     def usual(self, steady: float) -> float:
         """Return roughly the 95th percentile of the per-minute maxima in seconds, always excluding the highest."""
-        found = self._counting(steady)
-        return found[-2 - len(found) // _ASIDE] if len(found) > 1 else 0.0
+        found = self._recent_maxima(steady)
+        return found[-2 - len(found) // _MINUTES_PER_OUTLIER] if len(found) > 1 else 0.0
 
     def minutes(self, steady: float) -> int:
         """Return how many minutes of the last hour have samples."""
-        return len(self._counting(steady))
+        return len(self._recent_maxima(steady))
 
-    def _counting(self, steady: float) -> list[float]:
+    def _recent_maxima(self, steady: float) -> list[float]:
         minute = int(steady // 60)
         return sorted(late for m, late in self._worst.items() if m > minute - _MINUTES)

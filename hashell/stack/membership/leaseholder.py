@@ -13,10 +13,10 @@ from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time
 from hashell.stack.lease.core import Lease
-from hashell.stack.lease.filter import OPEN, Filter, check_clock, own_folder
-from hashell.stack.lease.keeper import CardKeeper
-from hashell.stack.lease.leftover import put_away
-from hashell.stack.lease.muteness import Muteness
+from hashell.stack.lease.filter import OPEN, Filter, check_clock, pin_directory
+from hashell.stack.lease.keeper import InterfaceWatcher
+from hashell.stack.lease.leftover import remove_if_unused
+from hashell.stack.lease.muteness import BlockedAddresses
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.terms.core import KEYS, RingLease
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
@@ -27,22 +27,22 @@ WANTED = "lease.wanted"  # cmap key: the resource manager requests leases
 ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources without quorum
 LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
 FENCED = "lease.fenced"  # cmap key: the other nodes consider this node fenced
-_GOODBYE = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
-_FEWEST = 3
+_RELEASE_TIMEOUT = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
+_MIN_NODES = 3
 _MOVING = 10.0  # seconds after which an unclaimed address no longer counts as moving to another node
 
 log = logging.getLogger("membership")
 
 
-def unsuited(votes: VoteConfig | None, nodes: int) -> str:
+def find_quorum_obstacle(votes: VoteConfig | None, nodes: int) -> str:
     """Return why the quorum settings rule out fencing leases, or "" if they allow them.
 
     Leases block every partition without a majority of the nodes, so such a partition must never be quorate.
     """
     if votes is None:
         return "the cluster has no quorum provider"
-    if nodes < _FEWEST:
-        return f"a lease needs {_FEWEST} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
+    if nodes < _MIN_NODES:
+        return f"a lease needs {_MIN_NODES} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
     for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
         if getattr(votes, name):
             return f"with {name}, half of the nodes or fewer may have quorum"
@@ -60,17 +60,17 @@ class LeaseHolder:
     def __init__(self, host: RingHost) -> None:
         self.host = host
         self._filter: Filter | None = None
-        self._cards: CardKeeper | None = None
+        self._cards: InterfaceWatcher | None = None
         self._failure = ""  #: why there is no filter
         self._timer: asyncio.TimerHandle | None = None
         self._seen = (-1, -1)  # the filter's address change count and epoch at the last poll
         self._old: list[str] = []  # addresses started before this node was last excluded from the membership
         self._stale: list[str] = []  # the subset that is reported as blocked
-        self._muteness = Muteness()
+        self._muteness = BlockedAddresses()
         self._elsewhere: dict[str, float] = {}  # when each address was last seen on another node
         config = host.node.config.totem
         self._timing = host.node.timing
-        lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.brisk().bridge))
+        lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.with_lease_timing().bridge))
         self.ring = RingLease(host.node, lease, self, host.perform, os.getpid())
 
     # -------------------------------------------------------------- lifecycle
@@ -90,7 +90,7 @@ class LeaseHolder:
         """Open the kernel filter with `get`. On failure, record the error as the reason for having no lease."""
         try:
             check_clock()
-            self._filter = found = get(own_folder())
+            self._filter = found = get(pin_directory())
             if found is None:
                 return
             if found.deadline != OPEN:
@@ -98,7 +98,7 @@ class LeaseHolder:
                 self.ring.lease.closed = True
                 found.next_epoch()
                 found.deadline = 0
-            self._cards = CardKeeper(found, self.host.settings.address_dir)
+            self._cards = InterfaceWatcher(found, self.host.settings.address_dir)
         except OSError as error:
             self._failure = f"cannot set up the lease filter in this kernel: {error.strerror or error}"
 
@@ -114,7 +114,7 @@ class LeaseHolder:
                 for address in filter(found.is_blocked, found.addresses()):
                     found.drop_address(address)  # nothing would unblock it if the user configured it manually
             with contextlib.suppress(OSError):
-                await asyncio.to_thread(put_away, found)
+                await asyncio.to_thread(remove_if_unused, found)
 
     async def _release(self) -> None:
         """Release the lease before leaving the ring, so that virtual IPs survive a cluster stop in maintenance mode.
@@ -126,7 +126,7 @@ class LeaseHolder:
         if self._timer:
             self._timer.cancel()
         self.ring.refusal = "the membership daemon is stopping"
-        end = self.host.now() + _GOODBYE
+        end = self.host.now() + _RELEASE_TIMEOUT
         abandoned = self.ring.wanted and self._filter is not None and bool(self._filter.started())
         while not abandoned and self.ring.lease.closed and self.host.now() < end:
             self.ring.tick(steady_time())
@@ -165,13 +165,13 @@ class LeaseHolder:
         ring.names = {each.nodeid: each.name for each in self.host.facts.nodes}
         if (timing := node.timing) != self._timing:
             self._timing = timing
-            ring.lease.silence = compute_report_delay(timing.brisk().bridge)
+            ring.lease.silence = compute_report_delay(timing.with_lease_timing().bridge)
         # A voter has no resource manager to request leases, but the other nodes get theirs only after it has announced
         # its report delay.
         voter = self.host.facts.local.only_ring
         ring.wanted = voter or bool(node.cmap.number_of(WANTED))
         ring.alone = bool(node.cmap.number_of(ALONE))
-        unfit = "this node only votes" if voter else unsuited(config.votes, len(config.totem.members))
+        unfit = "this node only votes" if voter else find_quorum_obstacle(config.votes, len(config.totem.members))
         if ring.wanted and not unfit and not self._failure and self._filter is None:
             self._open(Filter.make)
         if self._cards:
@@ -181,13 +181,13 @@ class LeaseHolder:
         if self._cards and (listed := node.cmap.values.get(LISTED)):
             self._cards.follow(tuple(str(listed.python()).split()))
         if self._cards:
-            self._cards.compare(self._had_elsewhere())
+            self._cards.compare(self._collect_peer_addresses())
             ring.doubles = self._cards.doubles.addresses
         self._look()
         ring.tick(steady_time())
         self._publish()
 
-    def _had_elsewhere(self) -> tuple[str, ...]:
+    def _collect_peer_addresses(self) -> tuple[str, ...]:
         """Return the virtual IPs that other nodes hold or held recently."""
         now = self.host.now()
         for terms in self.ring.lease.others.values():

@@ -17,14 +17,14 @@ _CAP_IPC_LOCK = 14  # exempts a process from RLIMIT_MEMLOCK (linux/capability.h)
 
 def lock_memory() -> str:
     """Lock the current and future pages of this process, and return the outcome as text for the log."""
-    if not _unlimited():
+    if not _can_lock_unlimited():
         return "not locked, it can be swapped out: RLIMIT_MEMLOCK is not unlimited"
     if ctypes.CDLL(None, use_errno=True).mlockall(_CURRENT | _FUTURE | _ONFAULT):
         return f"not locked, it can be swapped out: {os.strerror(ctypes.get_errno())}"
     return "locked"
 
 
-def _unlimited() -> bool:
+def _can_lock_unlimited() -> bool:
     """Return whether this process may lock unlimited memory. Under a limit, later allocations could fail."""
     if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] == resource.RLIM_INFINITY:
         return True

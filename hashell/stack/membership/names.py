@@ -11,11 +11,11 @@ import socket
 from contextlib import suppress
 
 
-class NamesUnknown(Exception):
+class NameNotResolved(Exception):
     """A host name has not been resolved yet. Reload the file after `Names.ask`."""
 
 
-class Names:
+class NameResolver:
     """A cache of host name lookups. While `patient` is true, lookups block instead of using the cache."""
 
     def __init__(self) -> None:
@@ -36,12 +36,12 @@ class Names:
         self._wanted[key] = None
         found = self._found.get(key)
         if found is None:
-            raise NamesUnknown(name)
+            raise NameNotResolved(name)
         if isinstance(found, Exception):
             raise found
         return found
 
-    def has_open_questions(self) -> bool:
+    def has_pending_lookups(self) -> bool:
         """Return whether any name was requested since the last refresh, so that its address may be outdated."""
         return bool(self._wanted)
 
@@ -51,7 +51,7 @@ class Names:
         A name that no longer resolves keeps its cached address.
         """
         wanted, self._wanted = list(self._wanted), {}
-        answers = await asyncio.to_thread(lambda: {key: _answer(*key) for key in wanted})
+        answers = await asyncio.to_thread(lambda: {key: _try_look_up(*key) for key in wanted})
         news = {key: new for key, new in answers.items() if isinstance(new, str) or key not in self._found}
         changed = any(self._found.get(key) != new for key, new in news.items())
         self._found |= news
@@ -62,7 +62,7 @@ def _look_up(name: str, family: int, flags: int = 0) -> str:
     return str(socket.getaddrinfo(name, None, family, socket.SOCK_DGRAM, 0, flags)[0][4][0])
 
 
-def _answer(name: str, family: int) -> str | OSError | ValueError:
+def _try_look_up(name: str, family: int) -> str | OSError | ValueError:
     try:
         return _look_up(name, family)
     except (OSError, ValueError) as error:

@@ -15,10 +15,10 @@ import os
 import resource
 import signal
 
-SPIN = 0.5  # seconds without sleeping after which the process drops real-time scheduling
-HOPELESS = 5.0  # hard limit in seconds, if it does not react: the kernel kills it, and it is restarted
-_REST = 10.0
-_FIRST = -20
+RTTIME_SOFT_LIMIT = 0.5  # seconds without sleeping after which the process drops real-time scheduling
+RTTIME_HARD_LIMIT = 5.0  # hard limit in seconds, if it does not react: the kernel kills it, and it is restarted
+_RESTORE_DELAY = 10.0
+_MIN_NICE = -20
 
 log = logging.getLogger(__name__)
 
@@ -54,16 +54,18 @@ class RealTime:
     def take(self) -> None:
         """Switch this process to SCHED_RR. Raises OSError if that is not permitted."""
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(self._level))
-        signal.signal(signal.SIGXCPU, self._give_way)
-        resource.setrlimit(resource.RLIMIT_RTTIME, (round(SPIN * 1e6), round(HOPELESS * 1e6)))
+        signal.signal(signal.SIGXCPU, self._drop_real_time)
+        resource.setrlimit(resource.RLIMIT_RTTIME, (round(RTTIME_SOFT_LIMIT * 1e6), round(RTTIME_HARD_LIMIT * 1e6)))
 
-    def _give_way(self, _signal: int, _frame: object) -> None:
+    def _drop_real_time(self, _signal: int, _frame: object) -> None:
         os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
-        self._loop.call_soon_threadsafe(self._gave_way)
+        self._loop.call_soon_threadsafe(self._schedule_restore)
 
-    def _gave_way(self) -> None:
-        _nice(_FIRST)
+    def _schedule_restore(self) -> None:
+        _nice(_MIN_NICE)
         log.warning(
-            "the membership daemon ran for %.1f s without sleeping; dropping real-time priority for %.0f s", SPIN, _REST
+            "the membership daemon ran for %.1f s without sleeping; dropping real-time priority for %.0f s",
+            RTTIME_SOFT_LIMIT,
+            _RESTORE_DELAY,
         )
-        self._loop.call_later(_REST, self.take)
+        self._loop.call_later(_RESTORE_DELAY, self.take)

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hashell.stack.membership.lateness import Lateness
+from hashell.stack.membership.lateness import LatencyHistory
 
 TICK = 0.1
 BEATS = 10  # per tick
 BEAT = TICK / BEATS
-LEAST = 0.3  # seconds; shorter delays are normal on a busy host
+MIN_STALL = 0.3  # seconds; shorter delays are normal on a busy host
 
 # Clients compare these texts to choose a remedy, so they must not change.
 SUSPENDED = "the machine was suspended"
@@ -39,7 +39,7 @@ class Stalls:
         self.count = 0
         self.last = self.longest = 0.0
         self.cause = ""
-        self.lateness = Lateness()  # includes delays too short to count as stalls
+        self.lateness = LatencyHistory()  # includes delays too short to count as stalls
         self._ended = 0.0
         self._due = 0.0
         self._beats = 0
@@ -65,7 +65,7 @@ class Stalls:
         late = clocks.steady - before.steady - TICK
         lost = late + max(0.0, asleep)
         self.lateness.note(max(lost, clocks.waited - before.waited), clocks.steady)
-        if lost < LEAST:
+        if lost < MIN_STALL:
             return 0.0
         self.count += 1
         self.last = lost

@@ -9,7 +9,7 @@ import struct
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from hashell.stack.membership.totem.variables import RING_MASK, older_ring
+from hashell.stack.membership.totem.variables import RING_MASK, is_older_ring
 
 # Ring sequence numbers reserved per write, so that forming a ring after a node failure does not wait for a disk.
 _AHEAD = 4096
@@ -36,9 +36,9 @@ class RingStorage:
             return 0
         return int(_RING.unpack(data)[0])
 
-    def take_ring_seq(self, seq: int) -> None:
+    def reserve_ring_seq(self, seq: int) -> None:
         """Reserve a ring sequence number on disk, so that this node never reuses it after a restart."""
-        if self._taken is None or not (seq == self._taken or older_ring(seq, self._taken)):
+        if self._taken is None or not (seq == self._taken or is_older_ring(seq, self._taken)):
             self.store_ring_seq((seq + _AHEAD) & RING_MASK)
 
     def store_ring_seq(self, seq: int) -> None:

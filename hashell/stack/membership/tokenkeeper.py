@@ -11,26 +11,26 @@ from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
-from hashell.stack.membership.autotoken.need import Need
+from hashell.stack.membership.autotoken.need import TokenEstimator
 from hashell.stack.membership.host import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
 
-WISH = "totem.hashell_token"
+AUTO_TOKEN_KEY = "totem.hashell_token"
 ALARMS = "runtime.token.false_alarms"  # total of all members over the last day
 _TICK = 1.0
 
 log = logging.getLogger("membership")
 
 
-class TokenKeeper:
+class TokenTuner:
     """The RingHost service that tunes the token timeout if corosync.conf has `hashell_token: auto`."""
 
     effects: tuple[type[Effect], ...] = CommonToken.effects
 
     def __init__(self, host: RingHost) -> None:
         self.host = host
-        self._common = CommonToken(host.node, host.perform, self._given_up, os.getpid())
-        self._need: Need | None = None
+        self._common = CommonToken(host.node, host.perform, self._record_false_alarm, os.getpid())
+        self._need: TokenEstimator | None = None
         self._written = ""
         self._timer: asyncio.TimerHandle | None = None
         self._tasks = BackgroundTasks()
@@ -51,7 +51,7 @@ class TokenKeeper:
     def _tick(self) -> None:
         self._timer = self.host.loop.call_later(_TICK, self._tick)
         host, now = self.host, time.time()
-        wish = host.node.cmap.values.get(WISH)
+        wish = host.node.cmap.values.get(AUTO_TOKEN_KEY)
         if wish is None or wish.python() != "auto":
             if self._need:
                 self._need = None
@@ -60,13 +60,13 @@ class TokenKeeper:
             return
         if self._need is None:
             file = round(host.node.config.totem.token * 1000)
-            self._need = Need(file, now, host.storage.token_need())
+            self._need = TokenEstimator(file, now, host.storage.token_need())
         self._need.late(host.stalls.lateness.worst(host.now()), host.node.totem.rotation_time, now)
         self._common.tick(self._need.milliseconds(now), self._need.alarms(now), host.now())
         self._remember(self._need.text())
         self._publish()
 
-    def _given_up(self, token: float) -> None:
+    def _record_false_alarm(self, token: float) -> None:
         if self._need:
             log.warning(
                 "this node was wrongly declared lost and has rejoined; requesting a longer token timeout for one day"

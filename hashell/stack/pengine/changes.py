@@ -50,14 +50,14 @@ def _collect(rsc: Resource, changes: list[ResourceChange]) -> None:
         for child in rsc.children:
             _collect(child, changes)
     else:
-        _Leaf(rsc, changes).collect()
+        _PrimitiveChangeCollector(rsc, changes).collect()
 
 
-def _required(action: Action | None) -> bool:
+def _is_required(action: Action | None) -> bool:
     return action is not None and not action.optional
 
 
-class _Leaf:
+class _PrimitiveChangeCollector:
     """Derives a primitive's change from its roles, nodes and scheduled actions."""
 
     def __init__(self, rsc: Resource, changes: list[ResourceChange]) -> None:
@@ -104,7 +104,7 @@ class _Leaf:
         elif rsc.reload:
             self._add("Reload", current, next, start, None)
         elif start is None or start.optional:
-            if _required(self.demote) and _required(self.promote):
+            if _is_required(self.demote) and _is_required(self.promote):
                 self._add("Re-promote", current, next, self.promote, self.demote)
         elif not start.runnable:
             source = stop if stop is not None and stop.reason is not None else start

@@ -9,7 +9,7 @@ from hashell.stack.pengine.assign import assign
 from hashell.stack.pengine.changes import resource_changes
 from hashell.stack.pengine.graph.build import collect_steps
 from hashell.stack.pengine.order.apply import apply_orderings
-from hashell.stack.pengine.recursion import recursion_room
+from hashell.stack.pengine.recursion import raised_recursion_limit
 from hashell.stack.pengine.unpack import add_internal_constraints, check_definitions
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ def decide(ws: WorkingSet) -> None:
 
     Each stage processes all resources before the next one begins.
     """
-    with recursion_room(sum(1 for top in ws.resources for _ in top.walk())):
+    with raised_recursion_limit(sum(1 for top in ws.resources for _ in top.walk())):
         add_internal_constraints(ws)
         check_definitions(ws)
         assign(ws)

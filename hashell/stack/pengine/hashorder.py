@@ -23,7 +23,7 @@ def _bucket(hash_: int, shift: int) -> int:
     return ((hash_ * 11) & _MASK) % _PRIMES[shift]
 
 
-def _resized(slots: list[str | None], hashes: dict[str, int], shift: int) -> list[str | None]:
+def _resize_slots(slots: list[str | None], hashes: dict[str, int], shift: int) -> list[str | None]:
     """Return the slots as GLib arranges them after resizing the table in place to 2**shift."""
     size = 1 << shift
     slots = slots + [None] * max(0, size - len(slots))
@@ -61,5 +61,5 @@ def iteration_order(keys: Iterable[str]) -> list[str]:
         count = len(hashes)
         if (1 << shift) <= count + count // 16:
             shift = max(3, int(count * 1.333).bit_length())
-            slots = _resized(slots, hashes, shift)
+            slots = _resize_slots(slots, hashes, shift)
     return [slot for slot in slots if slot is not None]

@@ -79,7 +79,7 @@ class Entry:
         return f"<{self.kind} {self.id} {self.rsc.id}@{where} {self.value}>"
 
 
-class Loss:
+class ClearedFlag:
     """A record that an action's runnable, optional or migratable flag was cleared, and why."""
 
     __slots__ = ("action", "flag", "cause", "id")
@@ -96,7 +96,7 @@ class Ledger:
 
     def __init__(self) -> None:
         self.entries: list[Entry] = []
-        self.losses: list[Loss] = []
+        self.losses: list[ClearedFlag] = []
         self.orders: list[tuple[str, Ordering]] = []  #: CIB id of the rsc_order and one relation it leads to
         self.order_id = ""  #: rsc_order that is being unpacked
 
@@ -143,7 +143,7 @@ class Ledger:
 
     def lost(self, action: Action, flag: int, cause: Action | None, id: str = "") -> None:
         """Record that the action's `flag` was cleared because of the action `cause` or the colocation `id`."""
-        self.losses.append(Loss(action, flag, cause, id))
+        self.losses.append(ClearedFlag(action, flag, cause, id))
 
     def mark(self) -> int:
         """Return the current position in the ledger, for a later call to `forget`."""

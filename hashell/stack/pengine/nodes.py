@@ -24,12 +24,12 @@ _FLOAT = struct.Struct("f")
 _INTEGER = re.compile(r"\s*[+-]?\d+")
 
 
-def single(value: float) -> float:
+def to_single_precision(value: float) -> float:
     """Round to single precision, which Pacemaker uses for colocation factors."""
     return float(_FLOAT.unpack(_FLOAT.pack(value))[0])
 
 
-def node_ok(node: Node, guest: bool = False) -> bool:
+def is_node_available(node: Node, guest: bool = False) -> bool:
     """Return whether the node can run resources. With `guest`, a guest node's launcher must also be assigned."""
     if not node.online or node.shutdown or node.unclean or node.standby or node.maintenance:
         return False
@@ -39,13 +39,13 @@ def node_ok(node: Node, guest: bool = False) -> bool:
     return True
 
 
-def usable(entry: ScoredNode | None, guest: bool = False) -> bool:
+def is_usable(entry: ScoredNode | None, guest: bool = False) -> bool:
     """Return whether the entry's node can run resources and its score is not negative."""
-    return entry is not None and entry.score >= 0 and node_ok(entry.node, guest)
+    return entry is not None and entry.score >= 0 and is_node_available(entry.node, guest)
 
 
 def any_usable(table: dict[str, ScoredNode]) -> bool:
-    return any(entry.score >= 0 and node_ok(entry.node) for entry in table.values())
+    return any(entry.score >= 0 and is_node_available(entry.node) for entry in table.values())
 
 
 def copy_table(table: dict[str, ScoredNode]) -> dict[str, ScoredNode]:
@@ -68,7 +68,7 @@ def sorted_by_name(nodes: Iterable[Node]) -> list[Node]:
     return sorted(nodes, key=lambda node: name_key(node.name))
 
 
-def amount(table: dict[str, str], name: str) -> int:
+def utilization_value(table: dict[str, str], name: str) -> int:
     """Return a utilization value as an integer: 0 if unset, and the lowest 32-bit integer if not numeric."""
     text = table.get(name)
     if text is None:
@@ -81,19 +81,19 @@ def compare_capacity(one: Node, two: Node) -> int:
     """Compare two nodes' free capacity. The result is negative if `one` leads in more utilization attributes."""
     result = 0
     for name in one.utilization:
-        a, b = amount(one.utilization, name), amount(two.utilization, name)
+        a, b = utilization_value(one.utilization, name), utilization_value(two.utilization, name)
         result += (a < b) - (a > b)
     for name in two.utilization:
         if name not in one.utilization:
-            b = amount(two.utilization, name)
+            b = utilization_value(two.utilization, name)
             result += (b > 0) - (b < 0)
     return result
 
 
 def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
     """Compare two nodes for placement. The result is negative if `one` is preferred (section 6.3)."""
-    a = one.score if node_ok(one.node) else -INF
-    b = two.score if node_ok(two.node) else -INF
+    a = one.score if is_node_available(one.node) else -INF
+    b = two.score if is_node_available(two.node) else -INF
     if a != b:
         return -1 if a > b else 1
     strategy = ws.placement_strategy
@@ -118,7 +118,7 @@ def best_entry(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | Non
     highest = 0
     best: list[ScoredNode] = []
     for entry in entries:
-        score = entry.score if node_ok(entry.node) else -INF
+        score = entry.score if is_node_available(entry.node) else -INF
         if not best or score > highest:
             highest, best = score, [entry]
         elif score == highest:
@@ -143,6 +143,6 @@ def sort_entries(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | N
         node = entry.node
         load = 0 if minimal else node.num_resources
         other = not minimal and node is not active
-        return (-(entry.score if node_ok(node) else -INF), load, other, node.name.encode())
+        return (-(entry.score if is_node_available(node) else -INF), load, other, node.name.encode())
 
     return sorted(entries, key=key)

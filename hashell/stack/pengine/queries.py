@@ -96,8 +96,8 @@ def _bundle_active(rsc: Resource, all_parts: bool) -> bool:
 def active_node(rsc: Resource) -> tuple[Node | None, int, int]:
     """Return the resource's current node, the number of nodes it is active on, and how many are online and clean."""
     if rsc.variant == Variant.BUNDLE:
-        return _select(rsc, _bundle_nodes(rsc))
-    return _select(rsc, rsc.active_nodes)
+        return _select_current_node(rsc, _bundle_nodes(rsc))
+    return _select_current_node(rsc, rsc.active_nodes)
 
 
 def _bundle_nodes(rsc: Resource) -> list[Node]:
@@ -111,7 +111,7 @@ def _bundle_nodes(rsc: Resource) -> list[Node]:
     return list(found.values())
 
 
-def _select(rsc: Resource, nodes: list[Node]) -> tuple[Node | None, int, int]:
+def _select_current_node(rsc: Resource, nodes: list[Node]) -> tuple[Node | None, int, int]:
     if not nodes:
         return None, 0, 0
     clean = [node for node in nodes if node.online and not node.unclean]
@@ -128,9 +128,9 @@ def current_node(rsc: Resource) -> Node | None:
     return active_node(rsc)[0]
 
 
-def any_leaf(rsc: Resource, name: str) -> bool:
+def has_flag_recursive(rsc: Resource, name: str) -> bool:
     """Return whether the flag `name` is set on the resource or any descendant."""
-    return bool(getattr(rsc, name)) or any(any_leaf(child, name) for child in rsc.children)
+    return bool(getattr(rsc, name)) or any(has_flag_recursive(child, name) for child in rsc.children)
 
 
 def is_multiply_active(rsc: Resource) -> bool:
@@ -145,11 +145,11 @@ def is_known_on(rsc: Resource, node: Node) -> bool:
     return node.id in rsc.probed_nodes
 
 
-def matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
+def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
     """Return whether the instance is unblocked, has `role` (UNKNOWN for any) and is only on `node` (section 7.5)."""
     if role != Role.UNKNOWN and role != role_of(rsc, current):
         return False
-    if any_leaf(rsc, "blocked"):
+    if has_flag_recursive(rsc, "blocked"):
         return False
     return single_location(rsc, ACTIVE if current else ASSIGNED) is node
 

@@ -11,7 +11,7 @@ _PER_RESOURCE = 60  #: frames that one link of a chain of orderings or colocatio
 
 
 @contextmanager
-def recursion_room(resources: int) -> Iterator[None]:
+def raised_recursion_limit(resources: int) -> Iterator[None]:
     """Raise the recursion limit inside the block to fit a constraint chain through this many resources.
 
     This is safe because Python frames live on the heap; the limit only guards against infinite recursion.

@@ -22,7 +22,7 @@ from enum import StrEnum
 
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.qdevice import messages as m
-from hashell.stack.qdevice.messages import Heuristics, Kind, Option, Received, RingIdPair, Tls, Vote
+from hashell.stack.qdevice.messages import Heuristics, Kind, Option, QnetdMessage, RingIdPair, Tls, Vote
 
 RETRY = 2.0
 
@@ -76,7 +76,7 @@ class Close(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class Secure(Effect):
+class StartTls(Effect):
     """Start TLS on the connection, then call the core's `secured` or `closed`."""
 
 
@@ -86,7 +86,7 @@ class Send(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class Cast(Effect):
+class CastVote(Effect):
     """Send votequorum the device's heartbeat and its vote for this ring."""
 
     yes: bool
@@ -94,8 +94,8 @@ class Cast(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class Examine(Effect):
-    """Run the heuristics commands, cancelling any earlier run, then call the core's `examined` with `number`."""
+class RunHeuristics(Effect):
+    """Run the heuristics commands, cancelling any earlier run, then call the core's `heuristics_finished` with `number`."""
 
     number: int
     seconds: float
@@ -138,7 +138,7 @@ class Qdevice:
         return self._take()
 
     def secured(self) -> list[Effect]:
-        self._introduce()
+        self._send_init()
         return self._take()
 
     def closed(self, reason: str) -> list[Effect]:
@@ -173,7 +173,7 @@ class Qdevice:
             self._examine(self.config.heuristics_timeout)
         return self._take()
 
-    def examined(self, number: int, passed: bool) -> list[Effect]:
+    def heuristics_finished(self, number: int, passed: bool) -> list[Effect]:
         """Handle the result of a heuristics run. `passed` means that all commands succeeded in time."""
         if number != self._examination or self.state is not State.RUNNING:
             return self._take()
@@ -194,7 +194,7 @@ class Qdevice:
         self.ring, self.members = ring, members
         if self.state is State.RUNNING:
             self._stop_vote()
-            self._present()
+            self._report_membership()
         elif self.vote is not None:
             self._cast()
         return self._take()
@@ -216,13 +216,13 @@ class Qdevice:
 
     # --------------------------------------------------------------- messages
 
-    def _message(self, message: Received) -> None:
+    def _message(self, message: QnetdMessage) -> None:
         kind = message.kind
         error = message.number(Option.ERROR)
         if kind == Kind.SERVER_ERROR or (kind == Kind.INIT_REPLY and error):
             self._down(f"the server refuses this node: error {error}")
         elif kind == Kind.PREINIT_REPLY and self.state is State.GREETING:
-            self._greeted(message)
+            self._handle_preinit_reply(message)
         elif kind == Kind.INIT_REPLY and self.state is State.INTRODUCED:
             self._run()
         elif kind == Kind.ECHO_REPLY:
@@ -230,11 +230,11 @@ class Qdevice:
             self._echoed = answered if answered <= self._echo else 0
         elif kind == Kind.VOTE_INFO:
             self._send(m.vote_info_reply(message.number(Option.SEQUENCE) or 0))
-            self._voted(message)
+            self._apply_server_vote(message)
         elif kind in (Kind.NODE_LIST_REPLY, Kind.ASK_FOR_VOTE_REPLY):
-            self._voted(message)
+            self._apply_server_vote(message)
 
-    def _greeted(self, message: Received) -> None:
+    def _handle_preinit_reply(self, message: QnetdMessage) -> None:
         offered = message.number(Option.TLS_SUPPORTED) or Tls.UNSUPPORTED
         wanted = self.config.tls
         if wanted == "required" and offered == Tls.UNSUPPORTED:
@@ -244,11 +244,11 @@ class Qdevice:
         elif wanted != "off" and offered != Tls.UNSUPPORTED:
             self.state = State.SECURING
             self._send(m.start_tls(self._next()))
-            self._out.append(Secure())
+            self._out.append(StartTls())
         else:
-            self._introduce()
+            self._send_init()
 
-    def _introduce(self) -> None:
+    def _send_init(self) -> None:
         config = self.config
         self.state = State.INTRODUCED
         algorithm = m.ALGORITHMS[config.algorithm]
@@ -263,11 +263,11 @@ class Qdevice:
         self._stop_vote()
         self._send(m.keep_partition(self._next(), self.config.keep_partition))
         self._send(m.config_list(self._next(), True, self.configured))
-        self._present()
+        self._report_membership()
         if self._listed:
             self._send(m.quorum_list(self._next(), self.quorate, self.nodes))
 
-    def _present(self) -> None:
+    def _report_membership(self) -> None:
         """Send the current membership to the server, after running the heuristics if they are enabled."""
         self._listed = False
         if self.config.heuristics == "off":
@@ -281,9 +281,9 @@ class Qdevice:
 
     def _examine(self, seconds: float) -> None:
         self._examination += 1
-        self._out += [CancelTimer("heuristics"), Examine(self._examination, seconds)]
+        self._out += [CancelTimer("heuristics"), RunHeuristics(self._examination, seconds)]
 
-    def _voted(self, message: Received) -> None:
+    def _apply_server_vote(self, message: QnetdMessage) -> None:
         if self.state is not State.RUNNING or message.ring() not in (None, self.ring):
             return
         vote = message.number(Option.VOTE)
@@ -302,7 +302,7 @@ class Qdevice:
 
     def _cast(self) -> None:
         assert self.vote is not None
-        self._out += [Cast(self.vote, self.ring), SetTimer("vote", self.config.vote_interval)]
+        self._out += [CastVote(self.vote, self.ring), SetTimer("vote", self.config.vote_interval)]
 
     def _stop_vote(self) -> None:
         self.vote = None

@@ -16,7 +16,7 @@ from hashell.ra.process import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.frame import Daemon
 from hashell.stack.qdevice.certificates import FOLDER, tls_context
-from hashell.stack.qdevice.core import Cast, Close, Connect, Examine, Qdevice, QdeviceConfig, Secure, Send
+from hashell.stack.qdevice.core import CastVote, Close, Connect, Qdevice, QdeviceConfig, RunHeuristics, Send, StartTls
 from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
 from hashell.stack.runtime import log_level
@@ -115,7 +115,7 @@ async def _read_heuristics(text: Callable[[str, str], Awaitable[str]]) -> tuple[
     return mode, [max(_LEAST_SECONDS, int(number) / 1000) for number in found]
 
 
-async def passes(command: str, seconds: float) -> bool:
+async def run_heuristic(command: str, seconds: float) -> bool:
     """Run a heuristics command and return whether it exits with status 0 in time. Its output is ignored."""
     try:
         process = await RunningProcess.begin(shlex.split(command), env=os.environ, cwd=Path("/"))
@@ -140,12 +140,12 @@ class QdeviceDaemon(Daemon[Qdevice]):
         self._commands: list[str] = []
         self._examination: asyncio.Task[None] | None = None
         self.actions |= {
-            Cast: lambda effect: self.tasks.start(self._cast(effect)),
+            CastVote: lambda effect: self.tasks.start(self._cast(effect)),
             Connect: self._connect,
             Close: lambda _effect: self._disconnect(),
             Send: self._send,
-            Secure: lambda _effect: self.tasks.start(self._secure()),
-            Examine: self._examine,
+            StartTls: lambda _effect: self.tasks.start(self._secure()),
+            RunHeuristics: self._examine,
         }
 
     def make_core(self) -> Qdevice:
@@ -218,18 +218,18 @@ class QdeviceDaemon(Daemon[Qdevice]):
         except (CorosyncError, OSError, TimeoutError) as error:
             log.warning("the nodelist cannot be read: %s", error)
 
-    def _examine(self, effect: Examine) -> None:
+    def _examine(self, effect: RunHeuristics) -> None:
         if self._examination is not None:
             self._examination.cancel()
         self._examination = self.tasks.start(self._run_heuristics(effect))
 
-    async def _run_heuristics(self, effect: Examine) -> None:
+    async def _run_heuristics(self, effect: RunHeuristics) -> None:
         """Run all heuristics commands in parallel, and report to the core whether all succeeded in time."""
         async with asyncio.TaskGroup() as group:
-            runs = [group.create_task(passes(command, effect.seconds)) for command in self._commands]
-        self.perform(self.core.examined(effect.number, all(run.result() for run in runs)))
+            runs = [group.create_task(run_heuristic(command, effect.seconds)) for command in self._commands]
+        self.perform(self.core.heuristics_finished(effect.number, all(run.result() for run in runs)))
 
-    async def _cast(self, effect: Cast) -> None:
+    async def _cast(self, effect: CastVote) -> None:
         try:
             await self._votes.poll(NAME, effect.yes, effect.ring)
         except CorosyncError as error:
@@ -243,13 +243,13 @@ class QdeviceDaemon(Daemon[Qdevice]):
 
     def _connect(self, _effect: Connect) -> None:
         self._disconnect()
-        self._reader = self.tasks.start(self._talk())
+        self._reader = self.tasks.start(self._run_connection())
 
     def _send(self, effect: Send) -> None:
         if self._writer is not None:
             self._writer.write(effect.data)
 
-    async def _talk(self) -> None:
+    async def _run_connection(self) -> None:
         core = self.core
         try:
             reader, self._writer = await asyncio.open_connection(core.config.host, core.config.port)

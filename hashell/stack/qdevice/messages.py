@@ -101,7 +101,7 @@ class MessageError(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Received:
+class QnetdMessage:
     """A decoded qnetd message. Each option maps to a list of values, because some (nodes) repeat."""
 
     kind: int
@@ -145,7 +145,7 @@ def encode(kind: Kind, pairs: Iterable[tuple[int, bytes]]) -> bytes:
     return _HEAD.pack(kind, len(body)) + body
 
 
-def decode(buffer: bytearray) -> Received | None:
+def decode(buffer: bytearray) -> QnetdMessage | None:
     """Remove and return the first message in the buffer, or None if it is incomplete. Raises MessageError."""
     if len(buffer) < _HEAD.size:
         return None
@@ -167,7 +167,7 @@ def decode(buffer: bytearray) -> Received | None:
             raise MessageError(f"a truncated option {number} in a message of type {kind}")
         options.setdefault(number, []).append(body[offset : offset + length])
         offset += length
-    return Received(kind, options)
+    return QnetdMessage(kind, options)
 
 
 def ring_bytes(ring: RingIdPair) -> bytes:

@@ -24,17 +24,17 @@ from hashell.model.query.agents import is_fence_agent
 from hashell.ra.classes import AgentClass
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect, ReplyClient, SendEvent
-from hashell.stack.lrmd.frame import ExecutorFrame
+from hashell.stack.lrmd.frame import ExecutorBase
 from hashell.stack.remoted import schemas
 from hashell.stack.remoted.endpoints import Endpoints
-from hashell.stack.remoted.logs import log_as_told
+from hashell.stack.remoted.logs import configure_logging
 from hashell.stack.remoted.relay import Relay
-from hashell.stack.remoted.watchdog import guards
+from hashell.stack.remoted.watchdog import is_watchdog_sufficient
 from hashell.stack.supervisor.notify import ServiceManager
 from hashell.stack.wire.remote.credentials import read_credentials
 from hashell.stack.wire.remote.gnutls import Tls
-from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, from_remote, marked, number_of
-from hashell.stack.wire.remote.stream import PORT, RemoteStream, serve_with
+from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, from_remote, number_of, with_remote_header
+from hashell.stack.wire.remote.stream import PORT, RemoteStream, make_server_factory
 
 log = logging.getLogger(__name__)
 
@@ -69,7 +69,7 @@ class _Host:
     stream: RemoteStream
 
 
-class RemoteNodeDaemon(ExecutorFrame):
+class RemoteNodeDaemon(ExecutorBase):
     """The executor and IPC proxy of a remote node. `environment` holds Pacemaker's `PCMK_*` settings."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, environment: Mapping[str, str]) -> None:
@@ -83,7 +83,7 @@ class RemoteNodeDaemon(ExecutorFrame):
         self._listening: asyncio.Server | None = None
         self._leaving = False
         for effect in (ReplyClient, SendEvent):
-            self.actions[effect] = self._for_hosts_too(effect)
+            self.actions[effect] = self._route_effect(effect)
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
         """Exclude fence devices, which need a cluster node's fencer."""
@@ -103,7 +103,7 @@ class RemoteNodeDaemon(ExecutorFrame):
         text = self._environment.get("PCMK_remote_port") or str(PORT)
         if not text.isdecimal() or int(text) > 65535:
             raise HashellError(BadPort(value=text))
-        address, make = self._environment.get("PCMK_remote_address") or None, serve_with(tls, self._came)
+        address, make = self._environment.get("PCMK_remote_address") or None, make_server_factory(tls, self._came)
         try:
             self._listening = await asyncio.get_running_loop().create_server(make, address, int(text))
         except OSError as error:
@@ -140,40 +140,40 @@ class RemoteNodeDaemon(ExecutorFrame):
     def _came(self, stream: RemoteStream) -> None:
         host = _Host(str(uuid.uuid4()), stream)
         self._hosts[host.id] = host
-        stream.on_message = lambda element: self._heard(host, element)
-        stream.on_closed = lambda reason: self._left(host, reason)
+        stream.on_message = lambda element: self._handle_message(host, element)
+        stream.on_closed = lambda reason: self._handle_disconnect(host, reason)
         log.info("connection from %s", stream.peer)
         self.perform(self.core.connected(host.id, host=True))
 
-    def _left(self, host: _Host, reason: str) -> None:
+    def _handle_disconnect(self, host: _Host, reason: str) -> None:
         log.info("connection from %s ended: %s", host.stream.peer, reason)
         del self._hosts[host.id]
-        self._relay.host_left(host.id)
+        self._relay.remove_host(host.id)
         self._endpoints.follow()
         self.perform(self.core.client_closed(host.id, self.now()))
         if self._leaving and not self._relay.host:
             self.end(ExitCode.OK)
 
-    def _heard(self, host: _Host, element: etree._Element) -> None:
+    def _handle_message(self, host: _Host, element: etree._Element) -> None:
         number = number_of(element)
         if element.tag == PROXY:
-            self._relayed(host, element)
+            self._handle_proxy_message(host, element)
             self.perform(self.core.acknowledge(host.id, number))
             return
         self.perform(self.core.client_request(host.id, number, element, self.now()))
         op = element.get("lrmd_op")
         if op == "register" and element.get("lrmd_is_ipc_provider") == "true":
-            self._relay.host_came(host.id)
+            self._relay.add_host(host.id)
             self._endpoints.follow()
             if element.get("lrmd_protocol_version") not in ("1.0", "1.1"):
                 self._ask_for_schemas()
-        elif op == "lrmd_check" and not guards(element, self._environment):
+        elif op == "lrmd_check" and not is_watchdog_sufficient(element, self._environment):
             log.critical(
                 "the cluster relies on watchdog fencing, but this node has no suitable watchdog; exiting (see sbd(8))"
             )
             self.end(ExitCode.FATAL)
 
-    def _relayed(self, host: _Host, element: etree._Element) -> None:
+    def _handle_proxy_message(self, host: _Host, element: etree._Element) -> None:
         op = element.get("lrmd_ipc_op")
         if op == "shutdown_nack" and self._leaving:
             log.info("the cluster leaves the resources running because of maintenance mode")
@@ -196,9 +196,9 @@ class RemoteNodeDaemon(ExecutorFrame):
 
     def _notify(self, host: str, element: etree._Element) -> None:
         if host in self._hosts:
-            self._hosts[host].stream.send(marked(element, NOTIFY))
+            self._hosts[host].stream.send(with_remote_header(element, NOTIFY))
 
-    def _for_hosts_too(self, kind: type[Effect]) -> Any:
+    def _route_effect(self, kind: type[Effect]) -> Any:
         """Return an action for effects of this kind that reaches cluster nodes as well as local clients."""
         local = self.actions[kind]
 
@@ -206,7 +206,7 @@ class RemoteNodeDaemon(ExecutorFrame):
             if effect.client_id not in self._hosts:
                 local(effect)
             elif isinstance(effect, ReplyClient):
-                answer = marked(effect.element, REPLY, effect.request_id)
+                answer = with_remote_header(effect.element, REPLY, effect.request_id)
                 self._hosts[effect.client_id].stream.send(answer)
             else:
                 self._notify(effect.client_id, effect.element)
@@ -224,7 +224,7 @@ async def _store(files: dict[str, str], folder: Path) -> None:
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
     """Run a remote node until it has shut down, and return the exit code."""
     environment = {**os.environ, **settings.env}
-    log_as_told(environment, logging.getLogger())
+    configure_logging(environment, logging.getLogger())
     try:
         return await RemoteNodeDaemon(settings, stop, environment).run()
     except HashellError as error:

@@ -12,7 +12,7 @@ from hashell.stack.remoted.relay import Relay
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.pacemaker.users import cluster_guests
+from hashell.stack.wire.pacemaker.users import create_user_quotas
 
 # Maps each local service to the service requested on the cluster node.
 _RELAYED = {
@@ -46,7 +46,7 @@ class Endpoints:
 
     def __init__(self, settings: NodeSettings, relay: Relay) -> None:
         self._relay = relay
-        guests = cluster_guests(settings)
+        guests = create_user_quotas(settings)
         self._servers = [
             PacemakerServer(
                 settings,

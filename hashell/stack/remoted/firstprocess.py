@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 # Container settings, one NAME=value per line. Existing environment variables take precedence.
 SETTINGS = "/etc/pacemaker/pcmk-init.env"
 _PASSED_ON = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
-_HEARD = (signal.SIGCHLD, *_PASSED_ON)
+_HANDLED_SIGNALS = (signal.SIGCHLD, *_PASSED_ON)
 
 
 def prepare(environment: MutableMapping[str, str], pid: int, path: str = SETTINGS) -> bool:
@@ -44,12 +44,12 @@ def _read_settings(path: str) -> list[tuple[str, str]]:
     return found
 
 
-def stay(run: Callable[[], int]) -> int:
+def run_as_init(run: Callable[[], int]) -> int:
     """Run `run()` in a child while acting as init. Return its exit code, or 128 plus the fatal signal."""
-    signal.pthread_sigmask(signal.SIG_BLOCK, _HEARD)
+    signal.pthread_sigmask(signal.SIG_BLOCK, _HANDLED_SIGNALS)
     child = os.fork()
     if child == 0:
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, _HEARD)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, _HANDLED_SIGNALS)
         os.setsid()
         code = 1
         try:
@@ -58,17 +58,17 @@ def stay(run: Callable[[], int]) -> int:
         finally:
             os._exit(code & 0xFF)
     while True:
-        heard = signal.sigwait(_HEARD)
+        heard = signal.sigwait(_HANDLED_SIGNALS)
         if heard in _PASSED_ON:
             os.kill(child, heard)
             continue
-        while (ended := _bury())[0]:
+        while (ended := _reap_child())[0]:
             if ended[0] == child:
                 code = os.waitstatus_to_exitcode(ended[1])
                 return code if code >= 0 else 128 - code
 
 
-def _bury() -> tuple[int, int]:
+def _reap_child() -> tuple[int, int]:
     try:
         return os.waitpid(-1, os.WNOHANG)
     except ChildProcessError:

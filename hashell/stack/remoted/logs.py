@@ -13,7 +13,7 @@ from hashell.stack.logfile import LogFile
 _NAMES = {"hashell-remoted", "pacemaker-remoted", "pacemaker_remote"}
 
 
-def log_as_told(environment: Mapping[str, str], root: logging.Logger) -> None:
+def configure_logging(environment: Mapping[str, str], root: logging.Logger) -> None:
     """Reconfigure the `root` logger according to PCMK_logfile, PCMK_stderr and PCMK_debug."""
     (usual,) = root.handlers
     file, debug = environment.get("PCMK_logfile", ""), environment.get("PCMK_debug", "")

@@ -37,17 +37,17 @@ def main(argv: list[str] | None = None) -> int:
     if "port" in given:
         os.environ.update(PCMK_remote_port=given["port"])
     if first:
-        return firstprocess.stay(lambda: _serve(given.get("settings", "")))
+        return firstprocess.run_as_init(lambda: _serve(given.get("settings", "")))
     return _serve(given.get("settings", ""))
 
 
 def _serve(file: str) -> int:
-    from hashell.stack.supervisor.preload import import_daemons, settle
+    from hashell.stack.supervisor.preload import freeze_heap, import_daemons
 
     import_daemons(["hashell.stack.remoted.start", "hashell.ra.unitjobs"])
     from hashell.stack.remoted.start import serve
 
-    settle()
+    freeze_heap()
     return serve(file)
 
 

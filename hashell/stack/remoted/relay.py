@@ -56,12 +56,12 @@ class Relay:
         """The cluster node that new sessions go to; '' when there is none."""
         return self._hosts[-1] if self._hosts else ""
 
-    def host_came(self, host: str) -> None:
+    def add_host(self, host: str) -> None:
         """Add a cluster node that can proxy IPC."""
         if host not in self._hosts:
             self._hosts.append(host)
 
-    def host_left(self, host: str) -> None:
+    def remove_host(self, host: str) -> None:
         """Remove a cluster node and close its sessions."""
         if host not in self._hosts:
             return
@@ -90,7 +90,7 @@ class Relay:
             self.close(ident)
             session.program.close()
         else:
-            self._go_on(session)
+            self._forward_queued(session)
 
     def close(self, ident: str) -> None:
         """Close a session whose local program has disconnected."""
@@ -98,7 +98,7 @@ class Relay:
         if session is not None:
             self._send(session.host, from_remote("destroy", ident))
 
-    def _go_on(self, session: _Session) -> None:
+    def _forward_queued(self, session: _Session) -> None:
         while session.held and session.asked is None:
             request = session.held.popleft()
             if request.wants_response:
@@ -124,4 +124,4 @@ class Relay:
             request, session.asked = session.asked, None
             if content is not None:
                 session.program.respond(request, content)
-            self._go_on(session)
+            self._forward_queued(session)

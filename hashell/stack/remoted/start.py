@@ -8,24 +8,24 @@ from pathlib import Path
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import keep_to_path
+from hashell.stack.interpreter import sanitize_path
 from hashell.stack.remoted import daemon
 from hashell.stack.runtime import run_daemon
-from hashell.stack.supervisor.folders import make_remote_folders
+from hashell.stack.supervisor.folders import make_remote_directories
 from hashell.stack.supervisor.settingsfile import read_settings
-from hashell.stack.wire.ipc.places import remove_stale_folders
+from hashell.stack.wire.ipc.places import remove_stale_dirs
 
 
 def serve(file: str) -> int:
     """Run the daemon with the settings in `file`, or the system defaults, and return its exit code."""
-    keep_to_path(os.environ)
+    sanitize_path(os.environ)
     try:
         settings = read_settings(Path(file)) if file else NodeSettings()
-        make_remote_folders(settings)
+        make_remote_directories(settings)
     except HashellError as error:
         print(f"hashell-remoted: {error}", file=sys.stderr)
         return int(error.exit_code)
     os.umask(os.umask(0) | 0o022)
     os.chdir("/")
-    remove_stale_folders(settings)
+    remove_stale_dirs(settings)
     return run_daemon(settings, "remoted", daemon.main)

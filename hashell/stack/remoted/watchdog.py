@@ -14,7 +14,7 @@ from hashell.stack.watchdog.sbd import PID_FILE, read_variables, resets_in
 from hashell.stack.watchdog.sbdoptions import parse_options
 
 
-def guards(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:
+def is_watchdog_sufficient(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:
     """Return False if the cluster relies on watchdog fencing and sbd would not reset this node in time."""
     told = next((found.get("lrmd_watchdog") for found in request.iter("lrmd_op")), None)
     limit = milliseconds(told) or 0

@@ -34,7 +34,7 @@ from hashell.stack.wire.pacemaker.server import Client, Request
 log = logging.getLogger("schedulerd")
 
 # Seconds to delay the warm-up, so that it does not compete with node start-up.
-_AT_LEISURE = 5.0
+_WARM_UP_DELAY = 5.0
 _LEVELS = {Severity.ERROR: logging.ERROR, Severity.WARNING: logging.WARNING, Severity.NOTE: logging.INFO}
 
 
@@ -57,7 +57,7 @@ class SchedulerDaemon(Daemon[None]):
 
     async def _warm_up(self) -> None:
         """Load the scheduler in advance, because a new DC's first request usually comes during a failover."""
-        await asyncio.sleep(_AT_LEISURE)
+        await asyncio.sleep(_WARM_UP_DELAY)
         async with self._busy:
             await asyncio.to_thread(_schedule, empty_cib(), time.time(), 0)
 
@@ -77,7 +77,7 @@ class SchedulerDaemon(Daemon[None]):
             log.error("request of %r has no CIB in it", client)
             return
         if message.get(envelope.UNHURRIED):
-            await self._consider(client, message, cib)
+            await self._answer_background_request(client, message, cib)
             return
         self._newest[client] = message
         async with self._busy:
@@ -125,7 +125,7 @@ class SchedulerDaemon(Daemon[None]):
         log.info("transition %d: %s", self._runs, path or "input not saved", extra={"event": event})
         return answer, int(now)
 
-    async def _consider(self, client: Client, message: etree._Element, cib: etree._Element) -> None:
+    async def _answer_background_request(self, client: Client, message: etree._Element, cib: etree._Element) -> None:
         """Answer a background request without saving its input, or reply without a graph if real requests wait."""
         graph: etree._Element | None = None
         self._considered = message

@@ -63,7 +63,7 @@ class InputStore:
             return
         cib.set("execution-date", str(made))
         options = cib.find("configuration/crm_config")
-        mode = _PRIVATE if options is not None and acl.enabled(options) else _MODE
+        mode = _PRIVATE if options is not None and acl.is_enabled(options) else _MODE
         try:
             write_atomically(self.folder / f"{series}.last", str(following), mode=_MODE)
             write_atomically(Path(self._last_name), bz2.compress(pretty(cib).encode()), mode=mode)

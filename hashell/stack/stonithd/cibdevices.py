@@ -13,10 +13,10 @@ from hashell.model.dates import from_epoch
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_watchdog_targets, has_fence_device
 from hashell.model.scores import score
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.stack.stonithd.arguments import agent_action
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.placement import device_id, located, place
+from hashell.stack.stonithd.placement import device_id, find_allowed_node, locate_devices
 from hashell.stack.stonithd.selffencing import AGENT
 from hashell.stack.stonithd.topology import LevelKey, read_level
 
@@ -89,7 +89,7 @@ def _read_nodes(query: CibQuery, found: FencingConfiguration) -> None:
 
 
 def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
-    found.waiting_ms = waiting_ms(query.options().sources())
+    found.waiting_ms = read_watchdog_option_ms(query.options().sources())
     found.have_watchdog = query.options().flag("have-watchdog")
     found.self_fencing = find_watchdog_targets(query)
 
@@ -97,7 +97,7 @@ def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
 def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:
     from hashell.stack.pengine.operations.parameters import parameters
 
-    ws, leaves = located(cib, wall)
+    ws, leaves = locate_devices(cib, wall)
     specs = [_device(ws, leaf, local) for leaf in leaves]
     found.devices = list({s.id: s for s in reversed(specs) if s is not None and s.agent != AGENT}.values())
     found.devices.reverse()
@@ -110,7 +110,7 @@ def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingCo
 
 def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
     """Return the device's definition for this node, or None if the node may not use it."""
-    if (node := place(rsc, local)) is None:
+    if (node := find_allowed_node(rsc, local)) is None:
         return None
     from hashell.stack.pengine.operations.parameters import parameters
 

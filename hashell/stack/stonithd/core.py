@@ -9,7 +9,7 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
 Theory of operation: `operations.py` has the operations from the request to the answers, `owner.py` drives those that we
-own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers. `Moment` brings
+own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers. `InputContext` brings
 time, an unused id and a random number into each input.
 """
 
@@ -22,7 +22,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.agentmeta import AgentMetadata
-from hashell.model.diagnostics import quoted
+from hashell.model.diagnostics import quote_for_log
 from hashell.model.timing import RingTiming
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId, FenceResult
@@ -32,15 +32,23 @@ from hashell.stack.stonithd.calls import Call, Caller
 from hashell.stack.stonithd.cibdevices import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.marks import ANEW, Process
-from hashell.stack.stonithd.moment import Moment
-from hashell.stack.stonithd.needless import ALREADY
+from hashell.stack.stonithd.marks import ALREADY_REBOOTED, Process
+from hashell.stack.stonithd.moment import InputContext
+from hashell.stack.stonithd.needless import ALREADY_FENCED
 from hashell.stack.stonithd.operations import Operations
-from hashell.stack.stonithd.registration import Registered, change_devices, change_levels
+from hashell.stack.stonithd.registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.selffencing import MustLeave
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
-from hashell.stack.wire.stonithd.operation import A_HUMAN, SUCCESS, FenceOp, Outcome, State, abandoned, not_off
+from hashell.stack.wire.stonithd.operation import (
+    A_HUMAN,
+    SUCCESS,
+    FenceOp,
+    Outcome,
+    State,
+    owner_lost_outcome,
+    target_alive_outcome,
+)
 
 _UNKNOWN = 76
 
@@ -54,10 +62,10 @@ class Fencer(Operations):
         super().__init__(local, told)
         self._process = process or Process()
         self._configured: list[DeviceSpec] = []
-        self._telling = historysync.Telling(local, self.history)
+        self._telling = historysync.HistoryBroadcaster(local, self.history)
         self._quorate = True  #: as far as we know
         self._announced: dict[str, None] = {}
-        self._handlers: dict[str, Callable[[Caller, Call, Moment], list[Effect]]] = {
+        self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
             "st_query": self._query,
             "st_execute": self._execute,
             "st_fence": self._fence,
@@ -67,7 +75,7 @@ class Fencer(Operations):
             "st_level_add": self._change_levels,
             "st_level_remove": self._change_levels,
         }
-        self._peer_handlers: dict[str, Callable[[str, etree._Element, Moment], list[Effect]]] = {
+        self._peer_handlers: dict[str, Callable[[str, etree._Element, InputContext], list[Effect]]] = {
             "st_query": self._peer_query,
             "st_fence": self._peer_fence,
             "st_fence_history": self._peer_history,
@@ -82,12 +90,12 @@ class Fencer(Operations):
         self._clients.opened(client, pid, privileged=privileged)
         return []
 
-    def client_closed(self, client: str, at: Moment) -> list[Effect]:
+    def client_closed(self, client: str, at: InputContext) -> list[Effect]:
         """Forget a disconnected client. Its operations continue."""
         self._clients.closed(client)
         return []
 
-    def client_request(self, client: str, request_id: int, element: etree._Element, at: Moment) -> list[Effect]:
+    def client_request(self, client: str, request_id: int, element: etree._Element, at: InputContext) -> list[Effect]:
         """Handle a request from a local client."""
         known = self._clients.get(client)
         if known is None:
@@ -128,7 +136,7 @@ class Fencer(Operations):
         own = self._selves.device()
         return self.table.replace_cib([*self._configured, *([own] if own else [])], now)
 
-    def watchdog(self, resets_in: int, at: Moment, *, guarded: bool) -> list[Effect]:
+    def watchdog(self, resets_in: int, at: InputContext, *, guarded: bool) -> list[Effect]:
         """Update the local watchdog state, announce changes, and leave the cluster if that state is unsafe.
 
         `resets_in` is the watchdog timeout in milliseconds, 0 for none. `guarded` means that sbd or hashell feeds it.
@@ -142,13 +150,13 @@ class Fencer(Operations):
             effects.append(MustLeave())
         return effects
 
-    def _change_devices(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
-        return self._registered(call, change_devices(self.table, call.element, at.now))
+    def _change_devices(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
+        return self._finish_registration(call, change_devices(self.table, call.element, at.now))
 
-    def _change_levels(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
-        return self._registered(call, change_levels(self.topology, call.element))
+    def _change_levels(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
+        return self._finish_registration(call, change_levels(self.topology, call.element))
 
-    def _registered(self, call: Call, done: Registered) -> list[Effect]:
+    def _finish_registration(self, call: Call, done: RegistrationResult) -> list[Effect]:
         effects = [*done.effects, self._answer(call, messages.reply(call.element, done.outcome))]
         op = call.element.get("st_op") or ""
         told = self._clients.notify(op, SUCCESS, etree.Element(op, st_device_id=done.name)) if done.name else []
@@ -156,7 +164,7 @@ class Fencer(Operations):
 
     # --- commands of clients
 
-    def _query(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
+    def _query(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_device_action")
         target = (data.get("st_target") or "") if data is not None else ""
         action = (data.get("st_device_action") or "off") if data is not None else "off"
@@ -168,7 +176,7 @@ class Fencer(Operations):
 
         return self._execution.list_devices(call.element, action, target, at, send)
 
-    def _execute(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
+    def _execute(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_device_id")
         if data is None:
             outcome = Outcome(ExecStatus.INVALID, _UNKNOWN, "An action needs a device to do it")
@@ -179,7 +187,7 @@ class Fencer(Operations):
 
         return self._execution.execute(call.element, at, send)
 
-    def _fence(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
+    def _fence(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
         action = (data.get("st_device_action") or "") if data is not None else ""
@@ -192,10 +200,10 @@ class Fencer(Operations):
             outcome = Outcome(ExecStatus.NO_FENCE_DEVICE, 1, f"No node has the id {target}")
             return [self._answer(call, messages.reply(call.element, outcome))]
         target = next((name for name in self._members if name.lower() == target.lower()), target)
-        asked = FenceOp.asked_for(call.element, at.fresh, target, action, self.local, at.wall)
+        asked = FenceOp.from_request(call.element, at.fresh, target, action, self.local, at.wall)
         op = self._needless.note(asked, at.now)
-        if call.options & CallOption.MANUAL_ACK and self._is_here(target):
-            refusal = not_off(target)
+        if call.options & CallOption.MANUAL_ACK and self._is_alive(target):
+            refusal = target_alive_outcome(target)
             return [LogLine("error", refusal.reason), self._answer(call, messages.reply(call.element, refusal))]
         self._calls[op.id] = [call]
         if call.options & CallOption.MANUAL_ACK:
@@ -208,14 +216,14 @@ class Fencer(Operations):
             return self._answer_op(op)
         twin = self.history.in_flight(target, action)
         self.history.add(op)
-        if twin is not None and self._answers_too(twin, op):
+        if twin is not None and self._can_merge(twin, op):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
             log = LogLine("notice", f"{action} of {target} is already in progress; merging the duplicate request")
             return [log, *self._extend_duplicates(twin.id, [op.id])]
         return self._carry_out(op, call)
 
-    def _is_here(self, node: str) -> bool:
+    def _is_alive(self, node: str) -> bool:
         """Return whether a node is certainly running, as a member of the cluster or of the fencers' group."""
         return node in self._ring or self._is_member(node)
 
@@ -224,25 +232,25 @@ class Fencer(Operations):
 
     # --- peers
 
-    def hear_ring(self, nodes: Sequence[str], *, quorate: bool = True) -> list[Effect]:
+    def set_membership(self, nodes: Sequence[str], *, quorate: bool = True) -> list[Effect]:
         """Handle a change of cluster membership or quorum. `nodes` includes members without a fencer."""
         early = [drive for drive in self._drives.values() if drive.resetting and not self._is_excluded(drive.op.target)]
         self._quorate = quorate
-        self._ring.hear(nodes)
+        self._ring.update_members(nodes)
         self._needless.quorum(quorate)
         effects: list[Effect] = []
         for drive in early:
             if drive.op.outcome is None and self._is_excluded(drive.op.target):
                 # The target may have fed its watchdog until now.
                 drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
-                effects += self._drive(drive, resetting.start_wait(drive))
+                effects += self._announce_timeout(drive, resetting.start_wait(drive))
         return effects
 
     def _is_excluded(self, node: str) -> bool:
         """Return whether this partition has quorum without `node`."""
         return self._quorate and node not in self._ring
 
-    def set_timing(self, ring: RingTiming, at: Moment) -> None:
+    def set_timing(self, ring: RingTiming, at: InputContext) -> None:
         """Adopt the membership timeouts, on which the wait for a watchdog depends."""
         self._selves.set_timing(ring, at.now)
 
@@ -251,7 +259,7 @@ class Fencer(Operations):
         members: Sequence[str],
         joined: Sequence[str],
         left: Sequence[str],
-        at: Moment,
+        at: InputContext,
         resumed: Sequence[str] = (),
     ) -> list[Effect]:
         """Handle a membership change of the fencers' group. The `resumed` fencers rejoined without restarting."""
@@ -266,20 +274,20 @@ class Fencer(Operations):
         if any(name != self.local for name in joined):
             self._announced.clear()
             effects.append(self._greeting())
-        effects += self._telling.met(before, members, joined)
+        effects += self._telling.handle_membership(before, members, joined)
         for name in joined:
             for drive in self._drives_for(name):
-                effects += self._drive(drive, resetting.target_back(drive, resumed=name in resumed))
+                effects += self._announce_timeout(drive, resetting.handle_target_return(drive, resumed=name in resumed))
         for name in left:
             for drive in list(self._drives.values()):
-                effects += self._drive(drive, owner.peer_lost(drive, name))
+                effects += self._announce_timeout(drive, owner.peer_lost(drive, name))
             for op in [o for o in self.history.ops.values() if o.pending and self._in_charge_of(o) == name]:
                 if op.id not in self._drives:
-                    op.state, op.outcome = State.FAILED, abandoned(name)
+                    op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
                     effects += self._finish(op, at.wall)
         return effects
 
-    def peer_message(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def peer_message(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Handle a message from a fencer, possibly this one."""
         op = element.get("st_op") or ""
         if element.tag == "st-reply":
@@ -289,31 +297,33 @@ class Fencer(Operations):
             if drive is None:
                 return []
             if op == "st_query":
-                return self._drive(drive, owner.answered(drive, sender, element))
-            return self._drive(drive, owner.executed(drive, sender, messages.read_outcome(element)))
+                return self._announce_timeout(drive, owner.handle_query_reply(drive, sender, element))
+            return self._announce_timeout(
+                drive, owner.handle_action_result(drive, sender, messages.read_outcome(element))
+            )
         handler = self._peer_handlers.get(op)
         if handler is None:
-            return [LogLine("warning", f"message {quoted(op or element.tag)} of {sender} is not known, ignored")]
+            return [LogLine("warning", f"message {quote_for_log(op or element.tag)} of {sender} is not known, ignored")]
         return handler(sender, element, at)
 
     def _greeting(self) -> SendPeer:
-        return SendPeer(self._process.signed(self._selves.greeting()))
+        return SendPeer(self._process.add_identity(self._selves.greeting()))
 
-    def _peer_greeting(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         if self._marks.is_another(sender, element):
             self._needless.heard([sender], ())
-        effects = self._selves.greeted(sender, element)
+        effects = self._selves.record_greeting(sender, element)
         for drive in self._drives_for(sender):
-            effects += resetting.target_greeted(drive, self._marks.of(sender))
+            effects += resetting.handle_target_greeting(drive, self._marks.of(sender))
         return effects
 
-    def _peer_query(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_query(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
         action = element.get("st_device_action") or ""
         if not ident or not target or action not in FENCING_ACTIONS:
             return [LogLine("warning", f"query of {sender} names no operation, target or action, ignored")]
         if ident not in self.history.ops:
-            asked = FenceOp.asked_for(element, ident, target, action, sender, at.wall)
+            asked = FenceOp.from_request(element, ident, target, action, sender, at.wall)
             self.history.add(self._needless.note(asked, at.now))
         relayed = element.get("st_remote_op_relay") or ""
         self._relayed.pop(relayed, None)
@@ -324,16 +334,16 @@ class Fencer(Operations):
 
         return self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
 
-    def _peer_fence(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_fence(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Execute a fencing action that the operation's owner delegated to this node."""
-        if self._process.came_after(element.get(messages.MARK)):
-            return [SendPeer(messages.execution_reply(element, "", ANEW), sender)]
+        if self._process.has_rebooted_since(element.get(messages.MARK)):
+            return [SendPeer(messages.execution_reply(element, "", ALREADY_REBOOTED), sender)]
         op = self.history.ops.get(element.get("st_remote_op") or "")
         if op is not None and op.pending:
             op.state = State.EXECUTING
         return self._execution.fence(element, op, at, lambda answer: [SendPeer(answer, sender)])
 
-    def _peer_relay(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_relay(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Take ownership, under a new id, of a peer's request to fence that peer itself."""
         inner = find_data(element, "st_target")  # Pacemaker passes its client's request on as it is
         data = element if inner is None else inner
@@ -341,18 +351,18 @@ class Fencer(Operations):
         relay = element.get("st_remote_op") or ""
         if target.lower() != sender.lower() or action not in FENCING_ACTIONS or not relay:
             return [LogLine("warning", f"{sender} may relay only the fencing of itself, not {action} of {target!r}")]
-        op = FenceOp.asked_for(element, at.fresh, target, action, self.local, at.wall)
+        op = FenceOp.from_request(element, at.fresh, target, action, self.local, at.wall)
         self.history.add(self._needless.note(op, at.now))
         return self._own(op, element, data, relay)
 
-    def _peer_timeout(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_timeout(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Pass the owner's timeout on to clients whose request was relayed to it or merged with its operation."""
         op = self.history.ops.get(element.get("st_remote_op") or "")
         if sender == self.local or op is None or not op.pending:
             return []
         return self._extend_timeout(op.id, integer_of(element, "st_timeout"))
 
-    def _peer_notify(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_notify(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         data = next(element.iter("st_notify_fence"), None)
         ident = (data.get("st_remote_op") or "") if data is not None else ""
         if data is None or not ident:
@@ -370,19 +380,19 @@ class Fencer(Operations):
         if by_hand and op.target.lower() != self.local.lower() and self._is_member(op.target):
             # Pacemaker accepts such a confirmation. Cluster membership is not checked, because its updates arrive
             # separately and possibly later, so the DC alone might reject what all others accepted.
-            op.outcome = not_off(op.target)
+            op.outcome = target_alive_outcome(op.target)
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
         # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
         if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
             return self._clients.notify("st_notify_history", SUCCESS, None)
-        if op.outcome.ok and op.outcome != ALREADY and not by_hand:
+        if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
             self._needless.fenced(op, at.now, member=self._execution.is_member(op.target))
         return self._finish(op, at.wall)
 
     # --- history
 
-    def _history_call(self, client: Caller, call: Call, at: Moment) -> list[Effect]:
+    def _history_call(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
         if call.options & CallOption.CLEANUP:
@@ -398,7 +408,7 @@ class Fencer(Operations):
             listed.extend([messages.history_entry(op, with_id=False) for op in ops])
         return [self._answer(call, messages.reply(call.element, SUCCESS, listed))]
 
-    def _peer_history(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+    def _peer_history(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         options = CallOption(integer_of(element, "st_callopt"))
         if options & CallOption.CLEANUP:
             data = find_data(element, "st_target")
@@ -407,7 +417,7 @@ class Fencer(Operations):
         if sender == self.local:
             self._telling.heard(all_known=True)
             return self._clients.notify("st_notify_history_synced", SUCCESS, None)
-        merged = historysync.merge(self.history, element, self.local, at.wall, self._goes_on)
+        merged = historysync.merge(self.history, element, self.local, at.wall, self._stays_pending)
         self._telling.heard(all_known=not merged.news)
         tell = [op for op in merged.news if op.id not in self._announced]
         self._announced.update(dict.fromkeys(op.id for op in tell))
@@ -422,22 +432,22 @@ class Fencer(Operations):
 
     # --- agents and timers
 
-    def agent_ended(self, run: int, result: FenceResult, at: Moment) -> list[Effect]:
+    def agent_ended(self, run: int, result: FenceResult, at: InputContext) -> list[Effect]:
         """Handle the result of a fence agent run."""
         return self.runs.finished(run, result, at.now)
 
-    def metadata(self, agent: AgentId, meta: AgentMetadata | None, at: Moment) -> list[Effect]:
+    def metadata(self, agent: AgentId, meta: AgentMetadata | None, at: InputContext) -> list[Effect]:
         """Handle a fence agent's fetched metadata."""
         return self.table.agent_metadata(agent.type, meta, at.now)
 
-    def timer(self, name: str, at: Moment) -> list[Effect]:
+    def timer(self, name: str, at: InputContext) -> list[Effect]:
         if name == historysync.TIMER:
             return self._telling.over()
         kind, _, rest = name.partition(":")
         if kind == "run":
             return self.runs.timer(int(rest), at.now)
         if kind == "look":
-            return self.runs.look_over(int(rest))
+            return self.runs.interrupt_monitor(int(rest))
         if kind == "meta":
             return self.table.metadata_timer(rest)
         what, _, ident = rest.partition(":")
@@ -445,17 +455,17 @@ class Fencer(Operations):
         if drive is None:
             return []
         if what == "query":
-            return self._drive(drive, owner.query_over(drive))
+            return self._announce_timeout(drive, owner.handle_query_timeout(drive))
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
-            member = self._is_here(drive.op.target)
-            return self._drive(drive, resetting.reset_over(drive, member=member, quorate=self._quorate))
+            member = self._is_alive(drive.op.target)
+            return self._announce_timeout(drive, resetting.finish_wait(drive, member=member, quorate=self._quorate))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
-            return self._drive(drive, owner.pause_over(drive, has_watchdog=has_watchdog))
+            return self._announce_timeout(drive, owner.resume_self_fencing(drive, has_watchdog=has_watchdog))
         if what == "peer":
-            return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
-        return self._drive(drive, owner.total_timeout_over(drive, timed_out))
+            return self._announce_timeout(drive, owner.handle_action_result(drive, drive.peer, timed_out))
+        return self._announce_timeout(drive, owner.handle_total_timeout(drive, timed_out))
 
     def check_invariants(self) -> None:
         """Raise AssertionError if the fencer's state is inconsistent."""

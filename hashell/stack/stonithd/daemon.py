@@ -27,7 +27,7 @@ from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
 from hashell.ra.fence import FenceAgents
 from hashell.ra.orphans import AgentRecord
-from hashell.ra.registry import agent_folder
+from hashell.ra.registry import agent_working_directory
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
@@ -37,20 +37,20 @@ from hashell.stack.stonithd.cibdevices import concerns_fencing, read_configurati
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.marks import Process
-from hashell.stack.stonithd.moment import Moment
+from hashell.stack.stonithd.moment import InputContext
 from hashell.stack.stonithd.secretsync import keep_secrets_synced
-from hashell.stack.stonithd.selffencing import KeepTold, MustLeave
+from hashell.stack.stonithd.selffencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict, name_of
-from hashell.stack.wire.cib.permissions import CibRules
+from hashell.stack.wire.access.verdicts import Verdict, classify_request
+from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.corosync.timing import TimingTracker
 from hashell.stack.wire.pacemaker.server import Client, Request
 from hashell.stack.wire.peers.cache import Peer
 from hashell.stack.wire.stonithd import messages
 
 _WATCHDOG_PERIOD = 2.0
-_TOLD = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
+_WATCHDOGS_FILE = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
 
 
 class NoWatchdog(Diagnostic):
@@ -66,8 +66,8 @@ class NoWatchdog(Diagnostic):
     )
 
 
-def _moment() -> Moment:
-    return Moment(time.monotonic(), time.time(), str(uuid.uuid4()), random.getrandbits(30))
+def _moment() -> InputContext:
+    return InputContext(time.monotonic(), time.time(), str(uuid.uuid4()), random.getrandbits(30))
 
 
 def _identify_boot() -> str:
@@ -87,52 +87,52 @@ class FencerDaemon(Daemon[Fencer]):
         env = daemon_environment(settings, os.environ, sys.executable)
         env["PCMK_service"] = "pacemaker-fenced"
         self._record = AgentRecord(settings.run_dir / "agents-stonithd")
-        self._agents = FenceAgents(env, sys.executable, agent_folder(settings), self._record)
+        self._agents = FenceAgents(env, sys.executable, agent_working_directory(settings), self._record)
         self._runs: dict[int, asyncio.Task[None]] = {}
         self._rebuild: asyncio.Handle | None = None
         self._keeping = asyncio.Lock()
         self._timing = self.own(TimingTracker(settings))
         self.join("stonith-ng", on_quorum=self._ring, before_joining=self._timing.connect)
-        rules = self.own(CibRules(settings, "stonith-ng"))
+        rules = self.own(AclChecker(settings, "stonith-ng"))
         self.serve("stonith-ng", gate=Gate("stonith-ng", rules.permit))
         self.actions |= {
             RunAgent: self._begin,
             KillRun: lambda effect: self.tasks.start(self._kill(effect.run)),
             FetchMetadata: lambda effect: self.tasks.start(self._fetch(effect.agent)),
             MustLeave: lambda _effect: self._leave(),
-            KeepTold: lambda effect: self.tasks.start(self._keep(effect.told)),
+            SaveWatchdogTimeouts: lambda effect: self.tasks.start(self._save_watchdog_timeouts(effect.told)),
         }
 
     def make_core(self) -> Fencer:
         mark = f"{uuid.uuid4()}@{'' if self.settings.embedded else _identify_boot()}"
-        return Fencer(self.link.name, self._kept(), Process(mark, self.settings.respawned))
+        return Fencer(self.link.name, self._load_watchdog_timeouts(), Process(mark, self.settings.respawned))
 
     async def start(self) -> None:
-        await self._record.end_former()
+        await self._record.kill_orphans()
         await self.link.connect()
         await self.listen()
         self.tasks.start(self.keep_cib("stonith-ng", self._configure, self._cib_lost, self._changed))
-        self.tasks.start(self._look_at_watchdog())
+        self.tasks.start(self._poll_watchdog())
         self.tasks.start(keep_secrets_synced(self.settings, self.link.name, lambda: self.cib.cib))
 
-    async def _look_at_watchdog(self) -> None:
+    async def _poll_watchdog(self) -> None:
         while True:
             self.core.set_timing(self._timing.current, self.now())
-            found = guard.look(self.settings)
+            found = guard.read_protection(self.settings)
             self.perform(self.core.watchdog(found.resets_in, self.now(), guarded=found.there))
             await asyncio.sleep(_WATCHDOG_PERIOD)
 
-    def _kept(self) -> dict[str, int | None]:
+    def _load_watchdog_timeouts(self) -> dict[str, int | None]:
         """Load the nodes' watchdog timeouts that the previous fencer saved."""
         try:
-            kept = json.loads((self.settings.state_dir / _TOLD).read_text())
+            kept = json.loads((self.settings.state_dir / _WATCHDOGS_FILE).read_text())
             return {name: told for name, told in kept.items() if told is None or isinstance(told, int)}
         except (OSError, ValueError, AttributeError):
             return {}
 
-    async def _keep(self, told: Mapping[str, int | None]) -> None:
+    async def _save_watchdog_timeouts(self, told: Mapping[str, int | None]) -> None:
         """Save the nodes' watchdog timeouts, one write at a time and in a thread because the disk may be slow."""
-        path, text = self.settings.state_dir / _TOLD, json.dumps(told) + "\n"
+        path, text = self.settings.state_dir / _WATCHDOGS_FILE, json.dumps(told) + "\n"
         async with self._keeping:
             with contextlib.suppress(OSError):  # safe: a watchdog that is not recorded is not trusted
                 await asyncio.to_thread(write_atomically, path, text, mode=0o644)
@@ -175,7 +175,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     def _ring(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
         self.core.set_timing(self._timing.current, self.now())
-        self.perform(self.core.hear_ring([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate))
+        self.perform(self.core.set_membership([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate))
 
     def opened(self, client: Client) -> None:
         self.perform(self.core.client_opened(client.id, client.pid, privileged=client.privileged))
@@ -189,7 +189,7 @@ class FencerDaemon(Daemon[Fencer]):
         self.perform([ReplyClient(client.id, request.id, messages.refusal(request.element, denied=denied), bool(sync))])
 
     def request(self, client: Client, request: Request) -> None:
-        if name_of("stonith-ng", request.element) == "rm_node_cache":  # the name that was authorized
+        if classify_request("stonith-ng", request.element) == "rm_node_cache":  # the name that was authorized
             self.link.peers.forget(0, request.element.get("uname") or "")
             return
         super().request(client, request)

@@ -92,7 +92,7 @@ class Device:
 
     def same_as(self, agent: str, params: dict[str, str]) -> bool:
         """Whether a registration with these parameters changes nothing."""
-        return self.agent == agent and _essential(self.params) == _essential(params)
+        return self.agent == agent and _without_meta_params(self.params) == _without_meta_params(params)
 
     def host_check(self) -> HostCheck:
         configured = self.params.get("pcmk_host_check", "").lower()
@@ -169,5 +169,5 @@ class Device:
         return agent_arguments(self.params, declared, self.effective(action), target, nodeid)
 
 
-def _essential(params: dict[str, str]) -> dict[str, str]:
+def _without_meta_params(params: dict[str, str]) -> dict[str, str]:
     return {k: v for k, v in params.items() if "CRM_meta_" not in k and k != "crm_feature_set"}

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 from lxml import etree
 
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.stack.stonithd.device import FENCING_ACTIONS, Device
 from hashell.stack.wire.stonithd.messages import TYPE
 
@@ -40,7 +40,7 @@ def device_list(
             attributes = etree.SubElement(item, "attributes")
             for name, value in device.params.items():
                 with contextlib.suppress(ValueError):  # skip names that are not valid XML attribute names
-                    attributes.set(name, representable(value))
+                    attributes.set(name, replace_invalid_xml(value))
     return element
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.stack.effects import CancelTimer, Effect, SendPeer
 from hashell.stack.stonithd.offers import Offer
 from hashell.stack.wire.stonithd import messages
@@ -32,7 +32,7 @@ class PeerAnswer:
 
 
 @dataclass
-class Drive:
+class OwnedOperation:
     """The progress of a fencing operation that this fencer coordinates. Times are in seconds."""
 
     op: FenceOp
@@ -78,7 +78,7 @@ class Drive:
         return steps
 
 
-def command_for(drive: Drive, action: str, timeout: int, delay: int, device: str) -> etree._Element:
+def command_for(drive: OwnedOperation, action: str, timeout: int, delay: int, device: str) -> etree._Element:
     """Build the `st_fence` command that delegates an action to a peer."""
     op = drive.op
     command = etree.Element("stonith_command", t=messages.TYPE, st_op="st_fence")
@@ -89,7 +89,7 @@ def command_for(drive: Drive, action: str, timeout: int, delay: int, device: str
     command.set("st_device_action", action)
     command.set("st_origin", op.origin)
     command.set("st_clientid", op.client_id)
-    command.set("st_clientname", representable(op.client_name))
+    command.set("st_clientname", replace_invalid_xml(op.client_name))
     command.set("st_timeout", str(timeout))
     command.set("st_delay", str(delay))
     if device:
@@ -97,7 +97,7 @@ def command_for(drive: Drive, action: str, timeout: int, delay: int, device: str
     return command
 
 
-def end(drive: Drive, outcome: Outcome) -> list[Effect]:
+def end(drive: OwnedOperation, outcome: Outcome) -> list[Effect]:
     """Set the operation's outcome and broadcast it. Every fencer, including this one, closes it on delivery."""
     op = drive.op
     if op.outcome is not None:

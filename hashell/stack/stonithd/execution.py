@@ -19,8 +19,8 @@ from hashell.stack.stonithd.device import Device
 from hashell.stack.stonithd.devicelist import device_list
 from hashell.stack.stonithd.devices import DeviceTable, Found
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.moment import Moment
-from hashell.stack.stonithd.needless import ALREADY, Needless
+from hashell.stack.stonithd.moment import InputContext
+from hashell.stack.stonithd.needless import ALREADY_FENCED, RedundancyTracker
 from hashell.stack.stonithd.nodeids import NodeIds
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
@@ -37,19 +37,21 @@ Send = Callable[[etree._Element], list[Effect]]
 class Execution:
     """Executes queries and actions on the local fence devices in `table`."""
 
-    def __init__(self, table: DeviceTable, needless: Needless, history: History, nodes: NodeIds) -> None:
+    def __init__(self, table: DeviceTable, needless: RedundancyTracker, history: History, nodes: NodeIds) -> None:
         self._nodes = nodes
         self._history = history
         self._table = table
         self._needless = needless
 
-    def query(self, command: etree._Element, at: Moment, send: Send) -> list[Effect]:
+    def query(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
         """Answer an owner's query for the devices that can perform its operation."""
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
 
         return self.list_devices(command, action, target, at, send)
 
-    def list_devices(self, command: etree._Element, action: str, target: str, at: Moment, send: Send) -> list[Effect]:
+    def list_devices(
+        self, command: etree._Element, action: str, target: str, at: InputContext, send: Send
+    ) -> list[Effect]:
         """Reply with the local devices that can perform any part of `action` on `target` ('' for all devices)."""
         permitted = self._table.permission(action, target, _allows_self(command))
 
@@ -59,7 +61,7 @@ class Execution:
         return self._search(command, action, target, at, found, parts=True)
 
     def _search(
-        self, command: etree._Element, action: str, target: str, at: Moment, found: Found, *, parts: bool
+        self, command: etree._Element, action: str, target: str, at: InputContext, found: Found, *, parts: bool
     ) -> list[Effect]:
         return self._table.search(
             action,
@@ -72,7 +74,7 @@ class Execution:
             parts=parts,
         )
 
-    def execute(self, command: etree._Element, at: Moment, send: Send) -> list[Effect]:
+    def execute(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
         """Run a client's action, such as monitor, list or status, on one device."""
         data = find_data(command, "st_device_id")
         ident = (data.get("st_device_id") or "") if data is not None else ""
@@ -101,20 +103,20 @@ class Execution:
             yields=_YIELDS if self._history.has_node_to_fence() else 0.0,
         )
 
-    def fence(self, command: etree._Element, op: FenceOp | None, at: Moment, send: Send) -> list[Effect]:
+    def fence(self, command: etree._Element, op: FenceOp | None, at: InputContext, send: Send) -> list[Effect]:
         """Run a fencing action that its owner delegated; `op` is the local record of the operation, if any."""
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
         if named := command.get("st_device_id"):
             device = self._table.devices.get(named)
-            return self._try(command, op, [device] if device else [], at, send)
+            return self._try_devices(command, op, [device] if device else [], at, send)
 
         def found(devices: list[Device], now: float) -> list[Effect]:
-            return self._try(command, op, devices, _later(at, now), send)
+            return self._try_devices(command, op, devices, _advance_time(at, now), send)
 
         return self._search(command, action, target, at, found, parts=False)
 
-    def _try(
-        self, command: etree._Element, op: FenceOp | None, devices: list[Device], at: Moment, send: Send
+    def _try_devices(
+        self, command: etree._Element, op: FenceOp | None, devices: list[Device], at: InputContext, send: Send
     ) -> list[Effect]:
         if not devices:
             return send(messages.execution_reply(command, "", NO_DEVICE))
@@ -125,15 +127,15 @@ class Execution:
             log: list[Effect] = []
             if result.ok and result.stderr.strip():
                 log.append(LogLine("warning", f"stderr of fence device {device.id}: {result.stderr.strip()[-500:]}"))
-            then = _later(at, now)
+            then = _advance_time(at, now)
             whole = action != "on" and not command.get("st_device_id")
-            if op is not None and whole and result.ok and result.reason != ALREADY.reason:
+            if op is not None and whole and result.ok and result.reason != ALREADY_FENCED.reason:
                 self._needless.fenced(op, now, member=self.is_member(target))
             if result.ok and action == "on" and (unfencing := [other for other in rest if other.unfences]):
-                return log + self._try(command, op, unfencing, then, send)
+                return log + self._try_devices(command, op, unfencing, then, send)
             if not result.ok and rest and not (action == "on" and device.unfences):
                 log.append(LogLine("warning", f"{action} of {target} with {device.id} failed, trying {rest[0].id}"))
-                return log + self._try(command, op, rest, then, send)
+                return log + self._try_devices(command, op, rest, then, send)
             return log + send(messages.execution_reply(command, device.id, _outcome(result), result.stdout))
 
         timeout = device.timeout(action) or _timeout(command)
@@ -171,13 +173,13 @@ def _allows_self(command: etree._Element) -> bool:
     return bool(integer_of(command, "st_callopt") & CallOption.ALLOW_SELF)
 
 
-def _later(at: Moment, now: float) -> Moment:
-    return Moment(now, at.wall + now - at.now, at.fresh, at.chance)
+def _advance_time(at: InputContext, now: float) -> InputContext:
+    return InputContext(now, at.wall + now - at.now, at.fresh, at.chance)
 
 
 def _outcome(result: FenceResult) -> Outcome:
     """Convert a fence agent's result to an operation outcome."""
     if result.ok:
-        return ALREADY if result.reason == ALREADY.reason else SUCCESS
+        return ALREADY_FENCED if result.reason == ALREADY_FENCED.reason else SUCCESS
     status = ExecStatus.ERROR if result.status == ExecStatus.DONE else result.status
     return Outcome(status, result.rc if 0 < result.rc < 256 else 1, result.reason)

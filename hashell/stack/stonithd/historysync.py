@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.needless import ALREADY, BACK
+from hashell.stack.stonithd.needless import ALREADY_FENCED, TARGET_REJOINED
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
@@ -19,7 +19,7 @@ _EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while it was i
 
 
 @dataclass
-class Merged:
+class MergeResult:
     """The result of a history merge: the operations it `closed`, and the entries that the peer lacks (`news`)."""
 
     changed: bool = False
@@ -32,7 +32,7 @@ TIMER = "history"
 _TURN = 0.2
 
 
-class Telling:
+class HistoryBroadcaster:
     """Decides when this fencer broadcasts its full history unsolicited.
 
     Pacemaker's fencers never ask for it, and rely on a Pacemaker DC to trigger a sync. So hashell fencers take turns,
@@ -44,7 +44,7 @@ class Telling:
         self._history = history
         self._due = False
 
-    def met(self, before: Sequence[str], members: Sequence[str], joined: Sequence[str]) -> list[Effect]:
+    def handle_membership(self, before: Sequence[str], members: Sequence[str], joined: Sequence[str]) -> list[Effect]:
         """Broadcast the history, or schedule a broadcast, after fencers joined the group."""
         if not any(name != self._local for name in joined) or self._local not in members:
             return []
@@ -76,7 +76,7 @@ def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
     message.set("st_callopt", str(options))
     wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
     history = etree.SubElement(wrapper, "st_history")
-    history.extend([messages.history_entry(op, with_id=True) for op in ops if _is_told(op)])
+    history.extend([messages.history_entry(op, with_id=True) for op in ops if _is_shared(op)])
     return message
 
 
@@ -93,12 +93,12 @@ def cleanup_message(target: str) -> etree._Element:
 
 def merge(
     history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
-) -> Merged:
+) -> MergeResult:
     """Merge a peer's history into the local one: add unknown entries and the results of pending operations.
 
     `goes_on(op)` returns whether an operation stays pending although a peer that was away has abandoned it.
     """
-    merged = Merged()
+    merged = MergeResult()
     seen: dict[str, None] = {}
     for element in message.iter("st_execute"):
         entry = messages.read_history_entry(element)
@@ -108,7 +108,7 @@ def merge(
         known = history.ops.get(entry.id)
         if known is None and entry.id in history.dropped:
             merged.news += [history.dropped[entry.id]] if entry.pending else []
-        elif known is None and entry.outcome in (ALREADY, BACK):
+        elif known is None and entry.outcome in (ALREADY_FENCED, TARGET_REJOINED):
             history.drop(entry)
         elif known is None:
             merged.changed = True
@@ -116,23 +116,23 @@ def merge(
                 entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall
                 merged.news.append(entry)
             history.add(entry)
-        elif _is_better_end(entry, known) and not (entry.given_up and goes_on(known)):
+        elif _has_better_result(entry, known) and not (entry.given_up and goes_on(known)):
             merged.closed += [known] if known.pending else []
             known.state, known.outcome = entry.state, entry.outcome
             known.delegate, known.completed = entry.delegate, entry.completed
             merged.changed = True
-        elif not known.pending and (entry.pending or _is_better_end(known, entry)):
+        elif not known.pending and (entry.pending or _has_better_result(known, entry)):
             merged.news.append(known)
-    merged.news += [op for op in history.ops.values() if op.id not in seen and _is_told(op)]
+    merged.news += [op for op in history.ops.values() if op.id not in seen and _is_shared(op)]
     return merged
 
 
-def _is_better_end(told: FenceOp, known: FenceOp) -> bool:
+def _has_better_result(told: FenceOp, known: FenceOp) -> bool:
     if told.pending:
         return False
     return not known.completed if known.pending else known.given_up and not told.given_up
 
 
-def _is_told(op: FenceOp) -> bool:
+def _is_shared(op: FenceOp) -> bool:
     """Return whether an operation is shared with peers. Duplicates are not, as no broadcast would close them."""
     return op.state != State.DUPLICATE

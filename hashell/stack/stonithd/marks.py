@@ -17,7 +17,7 @@ from hashell.stack.wire.stonithd.messages import FIRST, MARK
 from hashell.stack.wire.stonithd.operation import Outcome
 
 # The reply to a self-fencing request that predates the node's reboot.
-ANEW = Outcome(ExecStatus.DONE, 0, "it was started anew")
+ALREADY_REBOOTED = Outcome(ExecStatus.DONE, 0, "it was started anew")
 
 
 class Process(NamedTuple):
@@ -26,13 +26,13 @@ class Process(NamedTuple):
     mark: str = ""
     respawned: bool = False
 
-    def signed(self, greeting: etree._Element) -> etree._Element:
+    def add_identity(self, greeting: etree._Element) -> etree._Element:
         if self.mark:
             greeting.set(MARK, self.mark)
             greeting.set(FIRST, "false" if self.respawned else "true")
         return greeting
 
-    def came_after(self, mark: str | None) -> bool:
+    def has_rebooted_since(self, mark: str | None) -> bool:
         """Return whether this fencer's node has booted since the fencer with `mark` ran there.
 
         A mark has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
@@ -43,7 +43,7 @@ class Process(NamedTuple):
         return not boot or boot != mark.partition("@")[2]
 
 
-class Marks:
+class PeerIdentities:
     """The process identities of peer fencers, by case-insensitive node name."""
 
     def __init__(self) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
-class Moment:
+class InputContext:
     """The context of one input: monotonic seconds, epoch seconds, an unused id and a random number >= 0."""
 
     now: float

@@ -20,18 +20,18 @@ from dataclasses import dataclass
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.ring import Ring
+from hashell.stack.stonithd.ring import MembershipView
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
 
-ALREADY = Outcome(ExecStatus.DONE, 0, "it was fenced already")
-BACK = Outcome(ExecStatus.CANCELLED, 1, "it is back since this was asked for")
+ALREADY_FENCED = Outcome(ExecStatus.DONE, 0, "it was fenced already")
+TARGET_REJOINED = Outcome(ExecStatus.CANCELLED, 1, "it is back since this was asked for")
 # Seconds for which a controller may be unaware of a fencing. It is short for a remote node, which is reconnected as
 # soon as the result is known, without any membership event.
 _OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
 
 
 @dataclass(frozen=True)
-class _Fenced:
+class _LastFencing:
     """A node's last successful fencing. `asked` holds the ids of other clients' operations pending at that time."""
 
     by: FenceOp
@@ -40,13 +40,13 @@ class _Fenced:
     asked: frozenset[str]
 
 
-class Needless:
+class RedundancyTracker:
     """Tracks successful fencing and node rejoins to recognize redundant requests."""
 
-    def __init__(self, ring: Ring, history: History) -> None:
+    def __init__(self, ring: MembershipView, history: History) -> None:
         self._ring = ring
         self._history = history
-        self._fenced: dict[str, _Fenced] = {}
+        self._fenced: dict[str, _LastFencing] = {}
         self._quorate = True
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
@@ -61,11 +61,11 @@ class Needless:
         name = op.target.lower()
         self._fenced.pop(name, None)
         pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
-        known = self._quorate and not op.outlived and op.arrival == self._ring.arrival(op.target)
+        known = self._quorate and not op.target_may_have_restarted and op.arrival == self._ring.arrival(op.target)
         if not known or any(each.action == "on" for each in (op, *pending)):
             return
         asked = frozenset(other.id for other in pending if other.client_id != op.client_id)
-        self._fenced[name] = _Fenced(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
+        self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
 
     def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
         """Forget the earlier fencing of nodes whose fencer rejoined, and count restarts of those not `resumed`."""
@@ -95,10 +95,10 @@ class Needless:
             return None
         arrival, controller = self._ring.arrival(op.target), op.by_controller
         if controller and op.target in self._ring and (op.lost or op.arrival != arrival):
-            return BACK
+            return TARGET_REJOINED
         done = self._fenced.get(op.target.lower())
         if done is None or done.by.arrival != arrival or done.by.client_id == op.client_id:
             return None
         in_time = op.id in done.asked and (controller or op.action == done.by.action)
         in_vain = controller and op.lost and op.heard_at - done.at <= done.limit
-        return ALREADY if in_time or in_vain else None
+        return ALREADY_FENCED if in_time or in_vain else None

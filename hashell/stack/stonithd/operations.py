@@ -17,14 +17,14 @@ from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, Sen
 from hashell.stack.stonithd import owner
 from hashell.stack.stonithd.calls import Call, Callers, timeout_events
 from hashell.stack.stonithd.devices import DeviceTable
-from hashell.stack.stonithd.drive import TIMEOUT_SHARE, TIMERS, Drive, end
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.marks import Marks
-from hashell.stack.stonithd.needless import ALREADY, BACK, Needless
+from hashell.stack.stonithd.marks import PeerIdentities
+from hashell.stack.stonithd.needless import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.nodeids import NodeIds
 from hashell.stack.stonithd.queues import RunQueue
-from hashell.stack.stonithd.ring import Ring
+from hashell.stack.stonithd.ring import MembershipView
 from hashell.stack.stonithd.selffencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
@@ -38,9 +38,9 @@ class Operations:
     def __init__(self, local: str, told: Mapping[str, int | None]) -> None:
         self.local = local
         self.history = History()
-        self._ring = Ring()
-        self._marks = Marks()
-        self._needless = Needless(self._ring, self.history)
+        self._ring = MembershipView()
+        self._marks = PeerIdentities()
+        self._needless = RedundancyTracker(self._ring, self.history)
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
         self.nodes = NodeIds()
@@ -49,7 +49,7 @@ class Operations:
         self._selves = SelfFencing(local, told)
         self._members: list[str] = []
         self._clients = Callers()
-        self._drives: dict[str, Drive] = {}
+        self._drives: dict[str, OwnedOperation] = {}
         self._calls: dict[str, list[Call]] = {}  # by operation id: the client calls awaiting its result
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
@@ -73,15 +73,15 @@ class Operations:
             return self._relay(op, call.element, data, others[0])
         return self._own(op, call.element, data, "")
 
-    def _answers_too(self, twin: FenceOp, op: FenceOp) -> bool:
+    def _can_merge(self, twin: FenceOp, op: FenceOp) -> bool:
         """Return whether a new request may share the result of pending `twin`, whose device may have run long ago.
 
         Another controller's request is re-evaluated when `twin` ends, but a user's is not.
         """
         if twin.client_id != op.client_id:
-            return op.by_controller or not self._ring.may_have_come_since(twin)
+            return op.by_controller or not self._ring.may_have_restarted(twin)
         drive = self._drives.get(twin.id)
-        return drive is not None and owner.lost_by(drive, self._ring)
+        return drive is not None and owner.covers_current_loss(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
         """Ask another fencer to coordinate the fencing of this node."""
@@ -93,7 +93,7 @@ class Operations:
         """Return the node responsible for finishing an operation: its relay recipient, if any, or its origin."""
         return self._relayed.get(op.id, op.origin)
 
-    def _goes_on(self, op: FenceOp) -> bool:
+    def _stays_pending(self, op: FenceOp) -> bool:
         """Return whether an operation stays pending although a peer, which may have been away, has abandoned it.
 
         Only the owner decides that. A fencer that saw the request waits for an owner that is known to report the
@@ -110,19 +110,21 @@ class Operations:
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
         levels = self.topology.levels_for(op.target)
         needless = partial(self._needless.outcome, op)
-        drive = Drive(op, call, timeout, delay, list(self._members), levels, needless, relay, self.table.stay_off())
+        drive = OwnedOperation(
+            op, call, timeout, delay, list(self._members), levels, needless, relay, self.table.stay_off()
+        )
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._selves.does(op.target, member=member)
         drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
             return [LogLine("warning", "not connected to the cluster"), *end(drive, NO_DEVICE)]
-        return self._drive(drive, owner.begin(drive))
+        return self._announce_timeout(drive, owner.begin(drive))
 
-    def _drives_for(self, target: str) -> list[Drive]:
+    def _drives_for(self, target: str) -> list[OwnedOperation]:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
 
-    def _drive(self, drive: Drive, effects: list[Effect]) -> list[Effect]:
+    def _announce_timeout(self, drive: OwnedOperation, effects: list[Effect]) -> list[Effect]:
         """Add notifications of any new timeout to the effects of an owned operation's step."""
         if drive.tell is None:
             return effects
@@ -172,9 +174,9 @@ class Operations:
         if drive is not None:
             effects += [CancelTimer(f"op:{kind}:{op.id}") for kind in TIMERS]
         outcome = op.outcome or NO_DEVICE
-        if outcome in (ALREADY, BACK):  # nothing was done, so there is nothing to remember
+        if outcome in (ALREADY_FENCED, TARGET_REJOINED):  # nothing was done, so there is nothing to remember
             self.history.drop(op)
-            event = EventId.FENCING_CANCELLED.create(node=op.target) if outcome == BACK else None
+            event = EventId.FENCING_CANCELLED.create(node=op.target) if outcome == TARGET_REJOINED else None
             log = LogLine(
                 "notice", f"not fencing {op.target} for {op.client_name}@{op.origin}: {outcome.reason}", event
             )
@@ -184,10 +186,10 @@ class Operations:
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text, _describe_end(op, outcome)))
         effects += self._answer_op(op)
-        effects += self._clients.notify("st_notify_fence", outcome, self._news(op))
+        effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))
         return effects + self._end_duplicates(op)
 
-    def _news(self, op: FenceOp) -> etree._Element:
+    def _build_notification(self, op: FenceOp) -> etree._Element:
         """Build the client notification for a result, including whether the target may have rejoined since.
 
         A remote node always may have, because membership events do not cover it.
@@ -197,9 +199,9 @@ class Operations:
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
             if op.arrival is not None:
                 told.set(ASKED_SINCE, "true")
-            elif reset and self._ring.is_before_our_time(op):
+            elif reset and self._ring.predates_this_fencer(op):
                 told.set(CAME_SINCE, "true")
-        elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
+        elif op.delegate != A_HUMAN and (remote or self._ring.may_have_restarted(op)):
             # If the whole node restarted, omit the time, because we may have read the request late.
             whole = op.rejoins and not self._marks.of(op.target).respawned
             told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
@@ -219,7 +221,7 @@ class Operations:
             if twin.by_controller:
                 anew = twin.client_id != op.client_id and op.outcome is not None and op.outcome.ok
             else:
-                anew = op.outcome in (ALREADY, BACK)
+                anew = op.outcome in (ALREADY_FENCED, TARGET_REJOINED)
             if anew and calls:
                 twin.state = State.QUERY
                 effects += self._carry_out(twin, calls[0])

@@ -24,19 +24,19 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd import resetting
-from hashell.stack.stonithd.drive import TIMEOUT_SHARE, Drive, PeerAnswer, command_for, end
-from hashell.stack.stonithd.needless import ALREADY
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
+from hashell.stack.stonithd.needless import ALREADY_FENCED
 from hashell.stack.stonithd.offers import Offer, read_offers
-from hashell.stack.stonithd.ring import Ring
+from hashell.stack.stonithd.ring import MembershipView
 from hashell.stack.stonithd.selffencing import AGENT
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome, State
 
 
-def begin(drive: Drive) -> list[Effect]:
+def begin(drive: OwnedOperation) -> list[Effect]:
     """Start an operation by querying all fencers for capable devices."""
     op = drive.op
     drive.level = min(drive.levels, default=0)
@@ -51,12 +51,12 @@ def begin(drive: Drive) -> list[Effect]:
     query.set("st_device_action", op.action)
     query.set("st_origin", op.origin)
     query.set("st_clientid", op.client_id)
-    query.set("st_clientname", representable(op.client_name))
+    query.set("st_clientname", replace_invalid_xml(op.client_name))
     query.set("st_timeout", str(drive.base_timeout))
     return [SendPeer(query), SetTimer(f"op:query:{op.id}", TIMEOUT_SHARE * drive.base_timeout)]
 
 
-def answered(drive: Drive, host: str, answer: etree._Element) -> list[Effect]:
+def handle_query_reply(drive: OwnedOperation, host: str, answer: etree._Element) -> list[Effect]:
     """Record a peer's query reply, and proceed if enough devices are known."""
     if host in drive.answers:
         return []
@@ -64,12 +64,12 @@ def answered(drive: Drive, host: str, answer: etree._Element) -> list[Effect]:
     _count(drive)
     if drive.started:
         return _advance(drive) if not drive.peer else []
-    if not (drive.all_in or _enough(drive)):
+    if not (drive.all_in or _has_enough_offers(drive)):
         return []
     return _start(drive)
 
 
-def query_over(drive: Drive) -> list[Effect]:
+def handle_query_timeout(drive: OwnedOperation) -> list[Effect]:
     """Proceed with the replies received so far when the query times out."""
     drive.all_in = drive.overdue = True
     if not drive.started:
@@ -77,17 +77,17 @@ def query_over(drive: Drive) -> list[Effect]:
     return _advance(drive) if not drive.peer else []
 
 
-def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
+def handle_action_result(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
     """Handle the result of a delegated action, and continue with the next device, peer or level."""
     if drive.resetting and _is_target(drive, host):
-        return resetting.answered(drive, host, outcome) + _advance(drive)
+        return resetting.handle_target_reply(drive, host, outcome) + _advance(drive)
     if host != drive.peer:
         return []
     effects: list[Effect] = [CancelTimer(f"op:peer:{drive.op.id}")]
     drive.answers[host].tried.append((drive.phase, drive.device))
     drive.peer = ""
     drive.op.delegate = host  # on failure too: the last peer that tried
-    if outcome == ALREADY and not drive.done:
+    if outcome == ALREADY_FENCED and not drive.done:
         return effects + end(drive, outcome)
     if outcome.ok:
         drive.done.append((drive.phase, drive.device))
@@ -95,25 +95,25 @@ def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
             drive.done += [("on", o.id) for o in drive.answers[host].offers.values() if o.unfences]
         return effects + _advance(drive)
     drive.last = outcome
-    effects.append(LogLine("warning", f"{_what(drive)} by {host} failed: {outcome.why}"))
-    if drive.levels and not _is_epilogue(drive):
+    effects.append(LogLine("warning", f"{_describe_action(drive)} by {host} failed: {outcome.why}"))
+    if drive.levels and not _is_powering_back_on(drive):
         _change_level(drive)
     return effects + _advance(drive)
 
 
-def total_timeout_over(drive: Drive, timed_out: Outcome) -> list[Effect]:
+def handle_total_timeout(drive: OwnedOperation, timed_out: Outcome) -> list[Effect]:
     """End an operation whose time for all levels has passed. A node that only failed to power on again is fenced."""
-    return end(drive, SUCCESS if _is_epilogue(drive) else timed_out)
+    return end(drive, SUCCESS if _is_powering_back_on(drive) else timed_out)
 
 
-def pause_over(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
     """Resume self-fencing after giving the target's fencer time to announce its identity and watchdog."""
     if not drive.resetting or drive.op.outcome is not None:
         return []
-    return resetting.tell_again(drive, has_watchdog=has_watchdog) + _advance(drive)
+    return resetting.repeat_request(drive, has_watchdog=has_watchdog) + _advance(drive)
 
 
-def peer_lost(drive: Drive, host: str) -> list[Effect]:
+def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
     """Stop waiting for a departed peer. The target's own departure does not prove that it was fenced."""
     if host in drive.expected and host not in drive.answers:
         drive.expected.remove(host)
@@ -124,11 +124,11 @@ def peer_lost(drive: Drive, host: str) -> list[Effect]:
         drive.answers[host].offers.clear()
     if host == drive.peer and not drive.resetting:
         reason = "The node that was fencing is gone"
-        return executed(drive, host, Outcome(ExecStatus.NOT_CONNECTED, 1, reason))
+        return handle_action_result(drive, host, Outcome(ExecStatus.NOT_CONNECTED, 1, reason))
     return []
 
 
-def lost_by(drive: Drive, ring: Ring) -> bool:
+def covers_current_loss(drive: OwnedOperation, ring: MembershipView) -> bool:
     """Return whether this operation covers the target's current absence, so a repeated request can share it.
 
     It does if the target left after the action was delegated and has not returned. Otherwise the loss may be a later,
@@ -140,34 +140,34 @@ def lost_by(drive: Drive, ring: Ring) -> bool:
     return absent and (bool(drive.peer) or drive.resetting) and not drive.levels
 
 
-def _what(drive: Drive) -> str:
+def _describe_action(drive: OwnedOperation) -> str:
     with_device = f" with {drive.device}" if drive.device else ""
     return f"{drive.phase} of {drive.op.target}{with_device}"
 
 
-def _count(drive: Drive) -> None:
+def _count(drive: OwnedOperation) -> None:
     drive.all_in = drive.all_in or all(host in drive.answers for host in drive.expected)
 
 
-def _first_phase(drive: Drive) -> str:
+def _first_phase(drive: OwnedOperation) -> str:
     return _phases(drive, drive.levels.get(drive.level, []))[0]
 
 
-def _phases(drive: Drive, level: list[str]) -> tuple[str, ...]:
+def _phases(drive: OwnedOperation, level: list[str]) -> tuple[str, ...]:
     """Return the actions that the devices of a level carry out, in order."""
     return ("off", "on") if drive.op.action == "reboot" and len(level) > 1 else (drive.op.action,)
 
 
-def _is_epilogue(drive: Drive) -> bool:
+def _is_powering_back_on(drive: OwnedOperation) -> bool:
     """Return whether a split reboot is in its `on` phase, so the target is already fenced."""
     return drive.phase == "on" and drive.op.action == "reboot"
 
 
-def _is_target(drive: Drive, host: str) -> bool:
+def _is_target(drive: OwnedOperation, host: str) -> bool:
     return host.lower() == drive.op.target.lower()
 
 
-def _enough(drive: Drive) -> bool:
+def _has_enough_offers(drive: OwnedOperation) -> bool:
     others = [a for a in drive.answers.values() if not _is_target(drive, a.host)]
     if not drive.levels:
         return any(offer.verified for answer in others for offer in answer.offers.values())
@@ -175,13 +175,13 @@ def _enough(drive: Drive) -> bool:
     return all(any(device in answer.offers for answer in others) for device in wanted)
 
 
-def _start(drive: Drive) -> list[Effect]:
+def _start(drive: OwnedOperation) -> list[Effect]:
     drive.started = True
     drive.op.state = State.EXECUTING
     return _advance(drive)
 
 
-def _next_step(drive: Drive) -> str | None:
+def _next_step(drive: OwnedOperation) -> str | None:
     """Return the next device to use, or None if the phase is complete."""
     steps = drive.steps
     while drive.position < len(steps) and (drive.phase, steps[drive.position]) in drive.done:
@@ -189,7 +189,7 @@ def _next_step(drive: Drive) -> str | None:
     return steps[drive.position] if drive.position < len(steps) else None
 
 
-def _choose(drive: Drive, device: str) -> PeerAnswer | None:
+def _choose(drive: OwnedOperation, device: str) -> PeerAnswer | None:
     """Return the best peer not yet tried for the device, or None."""
 
     def fits(answer: PeerAnswer, verified: bool | None) -> bool:
@@ -204,14 +204,14 @@ def _choose(drive: Drive, device: str) -> PeerAnswer | None:
     rounds: list[tuple[list[PeerAnswer], bool | None]] = [(others, True)]
     if drive.all_in:
         rounds.append((others, None))
-        if not _is_epilogue(drive):
+        if not _is_powering_back_on(drive):
             rounds.append((itself, None))
     elif drive.levels:
         rounds.append((others, None))
     return next((a for group, verified in rounds for a in group if fits(a, verified)), None)
 
 
-def _advance(drive: Drive) -> list[Effect]:
+def _advance(drive: OwnedOperation) -> list[Effect]:
     """Delegate the next action, fall back to another level, or end the operation."""
     if drive.resetting:
         return []
@@ -228,10 +228,10 @@ def _advance(drive: Drive) -> list[Effect]:
             return end(drive, SUCCESS)
         chosen = _choose(drive, device)
         if chosen is not None:
-            return _order(drive, chosen, device)
+            return _delegate(drive, chosen, device)
         if not drive.all_in:
             return []
-        if _is_epilogue(drive):
+        if _is_powering_back_on(drive):
             drive.position += 1  # the node is already off, so skip an `on` that no peer can run
         elif not _change_level(drive):
             if drive.fences_itself and drive.phase != "on":
@@ -240,7 +240,7 @@ def _advance(drive: Drive) -> list[Effect]:
     return []
 
 
-def _failure(drive: Drive) -> Outcome:
+def _failure(drive: OwnedOperation) -> Outcome:
     """Return the result when nothing is left to try. Without levels a late failure is a timeout, as in Pacemaker."""
     if drive.last is None:
         return NO_DEVICE
@@ -249,7 +249,7 @@ def _failure(drive: Drive) -> Outcome:
     return drive.last
 
 
-def _change_level(drive: Drive) -> bool:
+def _change_level(drive: OwnedOperation) -> bool:
     """Switch to the next level that a peer can start, wrapping around; return False if there is none."""
     before = drive.level, drive.position, drive.phase
     for number in [n for n in drive.levels if n > drive.level] + [n for n in drive.levels if n <= drive.level]:
@@ -264,16 +264,16 @@ def _change_level(drive: Drive) -> bool:
     return False
 
 
-def _agent_timeout(drive: Drive, offer: Offer, phase: str) -> int:
+def _agent_timeout(drive: OwnedOperation, offer: Offer, phase: str) -> int:
     return offer.timeouts.get(phase) or drive.base_timeout
 
 
-def _device_time(drive: Drive, offer: Offer, phase: str) -> int:
+def _device_time(drive: OwnedOperation, offer: Offer, phase: str) -> int:
     """Return the seconds that a device may take, its own delay included."""
     return _agent_timeout(drive, offer, phase) + (offer.delays.get(phase, 0) if drive.delay >= 0 else 0)
 
 
-def _requested_delay(drive: Drive, offers: list[Offer]) -> int:
+def _requested_delay(drive: OwnedOperation, offers: list[Offer]) -> int:
     """Return st_delay for the next order: seconds to add to the device's own delay, or -1 to disable that too."""
     if drive.done and not any(offer.delays.get(drive.phase) for offer in offers):
         return -1  # the same as 0 here, and what release 1.0.0 understands in place of CONTINUES
@@ -281,7 +281,7 @@ def _requested_delay(drive: Drive, offers: list[Offer]) -> int:
     return drive.delay if first else min(drive.delay, 0)
 
 
-def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
+def _delegate(drive: OwnedOperation, chosen: PeerAnswer, device: str) -> list[Effect]:
     """Delegate the current action to the chosen peer, and start its timeouts."""
     op = drive.op
     drive.peer, drive.device = chosen.host, device
@@ -295,12 +295,12 @@ def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
         command.set(messages.CONTINUES, "true")
     # A peer that chooses its devices waits for the requested delay before each of them.
     limit = TIMEOUT_SHARE * sum(max(delay, 0) + _device_time(drive, offer, drive.phase) for offer in offers)
-    effects: list[Effect] = [LogLine("notice", f"requesting that {chosen.host} perform {_what(drive)}")]
+    effects: list[Effect] = [LogLine("notice", f"requesting that {chosen.host} perform {_describe_action(drive)}")]
     if not drive.levels:
         drive.tell = round(limit)
     elif not drive.limited:
         drive.limited = True
-        whole = _whole_time(drive)
+        whole = _compute_total_timeout(drive)
         drive.tell = round(whole)
         effects.append(SetTimer(f"op:total:{op.id}", whole))
     return [*effects, SendPeer(command, chosen.host), SetTimer(f"op:peer:{op.id}", limit)]
@@ -310,7 +310,7 @@ def _has_watchdog_only(answer: PeerAnswer) -> bool:
     return all(offer.agent == AGENT for offer in answer.offers.values())
 
 
-def _whole_time(drive: Drive) -> float:
+def _compute_total_timeout(drive: OwnedOperation) -> float:
     """Return the total timeout in seconds for all devices of all levels."""
     offers = [offer for answer in drive.answers.values() for offer in answer.offers.values()]
     calls = [(device, phase) for level in drive.levels.values() for phase in _phases(drive, level) for device in level]

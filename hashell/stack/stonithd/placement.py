@@ -19,15 +19,15 @@ if TYPE_CHECKING:
 
 def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
     """Map each fence device to the nodes that may use it at `wall` (epoch seconds). Modifies `cib`."""
-    ws, leaves = located(cib, wall)
+    ws, leaves = locate_devices(cib, wall)
     users: dict[str, set[str]] = {}
     for leaf in leaves:
-        able = (node.name for node in ws.nodes if place(leaf, node.name) is not None)
+        able = (node.name for node in ws.nodes if find_allowed_node(leaf, node.name) is not None)
         users.setdefault(device_id(leaf), set()).update(able)
     return users
 
 
-def located(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource]]:
+def locate_devices(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource]]:
     """Run the scheduler's location stage, and return its working set and the fence devices. Modifies `cib`."""
     # Imported late: the scheduler is most of this daemon's memory, and is not needed without fence devices.
     from hashell.stack.pengine import new_working_set, run
@@ -40,7 +40,7 @@ def located(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource
     return ws, [leaf for top in ws.resources for leaf in top.leaves() if leaf.fence_device]
 
 
-def place(rsc: Resource, name: str) -> Node | None:
+def find_allowed_node(rsc: Resource, name: str) -> Node | None:
     """Return the named node if it may use the device, or None if the device is disabled or banned there."""
     if (rsc.meta.get("target-role") or "").lower() == "stopped":
         return None

@@ -21,14 +21,14 @@ from hashell.stack.stonithd.device import Device
 
 RETRY_SECONDS = 1.0
 # Seconds for which a monitor may block other actions. Most finish by then, and some devices mishandle aborts.
-_PATIENCE = 3.0
+_MONITOR_GRACE = 3.0
 _RETRY_SHARE = 0.7
 _FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
 _TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
 
 Done = Callable[[FenceResult, float], list[Effect]]
 # Returns a substitute result if the action has become redundant, otherwise None.
-NeedlessResult = Callable[[], FenceResult | None]
+RedundancyCheck = Callable[[], FenceResult | None]
 
 
 @dataclass
@@ -42,14 +42,14 @@ class Run:
     nodeid: str
     timeout: float
     done: Done
-    needless: NeedlessResult
+    needless: RedundancyCheck
     tries: int = 0
     begun: float | None = None
     delayed: bool = False
     yields: bool = False  # deferred in case a more urgent action arrives
 
     @property
-    def is_look(self) -> bool:
+    def is_monitor(self) -> bool:
         """Whether this run is a device monitor."""
         return self.action == "monitor"
 
@@ -73,7 +73,7 @@ class RunQueue:
         delay: float,
         now: float,
         done: Done,
-        needless: NeedlessResult = lambda: None,
+        needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
     ) -> list[Effect]:
         """Queue an action. `done(result, now)` is called once when it finishes, and returns further effects.
@@ -91,19 +91,19 @@ class RunQueue:
             effects.append(LogLine("notice", f"{action} of {target} with {device.id} waits for {delay:g} s"))
         effects += self._advance(device.id, now)
         if not contended and self._is_contended(device):
-            looks = [r for r in self._active.values() if r.device.id == device.id and r.is_look]
-            effects += [SetTimer(f"look:{look.id}", _PATIENCE) for look in looks]
+            looks = [r for r in self._active.values() if r.device.id == device.id and r.is_monitor]
+            effects += [SetTimer(f"look:{look.id}", _MONITOR_GRACE) for look in looks]
         return effects
 
     def _is_contended(self, device: Device) -> bool:
         """Return whether an action other than a monitor waits, and the device has no room for it."""
-        waiting = sum(not run.is_look for run in self._waiting.get(device.id, []))
+        waiting = sum(not run.is_monitor for run in self._waiting.get(device.id, []))
         return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
 
     def _count_active(self, device_id: str) -> int:
         return sum(run.device.id == device_id for run in self._active.values())
 
-    def look_over(self, ident: int) -> list[Effect]:
+    def interrupt_monitor(self, ident: int) -> list[Effect]:
         """Kill a monitor that still blocks other actions after its grace period."""
         run = self._active.get(ident)
         if run is None or not self._is_contended(run.device):
@@ -123,10 +123,10 @@ class RunQueue:
     def _next_of(self, device_id: str) -> Run | None:
         """Return the device's next run that may start now, or None."""
         waiting = self._waiting.get(device_id, [])
-        run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_look, default=None)
+        run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_monitor, default=None)
         if run is None:
             return None
-        reserved = sum(r.delayed for r in waiting) if run.is_look else 0
+        reserved = sum(r.delayed for r in waiting) if run.is_monitor else 0
         return None if 0 <= run.device.limit <= self._count_active(device_id) + reserved else run
 
     def _try(self, run: Run, now: float) -> list[Effect]:
@@ -156,8 +156,10 @@ class RunQueue:
         run = self._active.get(ident)
         if run is None:
             return []
-        if run.is_look and (result.status == ExecStatus.CANCELLED or not result.ok and self._is_contended(run.device)):
-            return self._put_back(run, now)
+        if run.is_monitor and (
+            result.status == ExecStatus.CANCELLED or not result.ok and self._is_contended(run.device)
+        ):
+            return self._requeue(run, now)
         elapsed = now - (run.begun if run.begun is not None else now)
         failed = not result.ok and not (run.action == "status" and result.rc == _TARGET_IS_OFF)
         again = failed and result.status not in _FINAL
@@ -170,7 +172,7 @@ class RunQueue:
         effects += run.done(result, now)
         return effects + self._advance(run.device.id, now)
 
-    def _put_back(self, run: Run, now: float) -> list[Effect]:
+    def _requeue(self, run: Run, now: float) -> list[Effect]:
         """Requeue a monitor behind the waiting actions."""
         del self._active[run.id]
         run.begun, run.tries = None, 0

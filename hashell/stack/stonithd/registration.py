@@ -17,7 +17,7 @@ _UNKNOWN = 76
 
 
 @dataclass
-class Registered:
+class RegistrationResult:
     """The result of a registration request. `name` is reported to subscribers; '' means no notification."""
 
     outcome: Outcome
@@ -25,30 +25,30 @@ class Registered:
     effects: list[Effect] = field(default_factory=list)
 
 
-def change_devices(table: DeviceTable, element: etree._Element, now: float) -> Registered:
+def change_devices(table: DeviceTable, element: etree._Element, now: float) -> RegistrationResult:
     """Register or remove a fence device at a client's request."""
     data = find_data(element, "id")
     ident = (data.get("id") or "") if data is not None else ""
     agent = (data.get("agent") or "") if data is not None else ""
     new = element.get("st_op") == "st_device_register"
     if data is None or not ident or (new and not agent):
-        return Registered(Outcome(ExecStatus.INVALID, 2, "A device needs an id and an agent"))
+        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A device needs an id and an agent"))
     if not new:
-        return Registered(SUCCESS, ident, table.remove(ident, api=True, now=now))
+        return RegistrationResult(SUCCESS, ident, table.remove(ident, api=True, now=now))
     params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
     spec = DeviceSpec(ident, agent, params, provides_unfencing=data.get("rsc_provides", "").lower() == "unfencing")
-    return Registered(SUCCESS, ident, table.register(spec, api=True, now=now))
+    return RegistrationResult(SUCCESS, ident, table.register(spec, api=True, now=now))
 
 
-def change_levels(topology: Topology, element: etree._Element) -> Registered:
+def change_levels(topology: Topology, element: etree._Element) -> RegistrationResult:
     """Add or remove a fencing level at a client's request."""
     data = next(element.iter("fencing-level"), None)
     level = read_level(data) if data is not None else None
     if level is None:
         rc = 2 if data is not None else _UNKNOWN
-        return Registered(Outcome(ExecStatus.INVALID, rc, "A level needs a target and an index"))
+        return RegistrationResult(Outcome(ExecStatus.INVALID, rc, "A level needs a target and an index"))
     if element.get("st_op") == "st_level_remove":
         topology.remove(level[0], level[1])
     elif not topology.add(*level):
-        return Registered(Outcome(ExecStatus.INVALID, 2, "A level needs an index from 1 to 9 and devices"))
-    return Registered(SUCCESS, f"{level[0].value}[{level[1]}]")
+        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A level needs an index from 1 to 9 and devices"))
+    return RegistrationResult(SUCCESS, f"{level[0].value}[{level[1]}]")

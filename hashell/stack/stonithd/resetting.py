@@ -14,8 +14,8 @@ from math import ceil
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
-from hashell.stack.stonithd.drive import TIMEOUT_SHARE, Drive, command_for, end
-from hashell.stack.stonithd.marks import ANEW, Process
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, OwnedOperation, command_for, end
+from hashell.stack.stonithd.marks import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.selffencing import DEVICE
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
@@ -27,7 +27,7 @@ _STILL_MEMBER = Outcome(ExecStatus.TIMEOUT, 1, "The node did not reset itself: i
 _NO_QUORUM = Outcome(ExecStatus.ERROR, 1, "Watchdog fencing needs quorum: the node may be in the quorate partition")
 
 
-def begin(drive: Drive) -> list[Effect]:
+def begin(drive: OwnedOperation) -> list[Effect]:
     """Ask the target to reset itself, and wait for its watchdog in case the request does not arrive."""
     op, seconds = drive.op, drive.reset_seconds
     drive.resetting = True
@@ -42,20 +42,20 @@ def begin(drive: Drive) -> list[Effect]:
     ]
 
 
-def start_wait(drive: Drive) -> list[Effect]:
+def start_wait(drive: OwnedOperation) -> list[Effect]:
     """Start or restart the wait for the target's watchdog, and extend the client's timeout to match."""
     drive.tell = round(TIMEOUT_SHARE * drive.reset_seconds)
     return [SetTimer(f"op:reset:{drive.op.id}", drive.reset_seconds)]
 
 
-def answered(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
+def handle_target_reply(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
     """Handle the reply of the target, `host`, to the self-fencing request."""
-    if outcome == ANEW:
-        return _started_anew(drive)
-    return [] if outcome.ok else _not_reset(drive, host, outcome)
+    if outcome == ALREADY_REBOOTED:
+        return _finish_after_restart(drive)
+    return [] if outcome.ok else _handle_refusal(drive, host, outcome)
 
 
-def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
+def handle_target_return(drive: OwnedOperation, *, resumed: bool) -> list[Effect]:
     """Handle the return of the target's fencer during the wait for its watchdog."""
     if not drive.resetting:
         return []
@@ -65,23 +65,23 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
     if drive.peer and drive.mark:
         drive.returns += 1
         return _pause(drive)
-    return _started_anew(drive)
+    return _finish_after_restart(drive)
 
 
-def target_greeted(drive: Drive, fencer: Process) -> list[Effect]:
+def handle_target_greeting(drive: OwnedOperation, fencer: Process) -> list[Effect]:
     """End the wait as soon as the returned target proves that it rebooted, before it receives resources."""
-    anew = not fencer.mark or fencer.came_after(drive.mark)
-    return _started_anew(drive) if drive.resetting and drive.returns and anew else []
+    anew = not fencer.mark or fencer.has_rebooted_since(drive.mark)
+    return _finish_after_restart(drive) if drive.resetting and drive.returns and anew else []
 
 
-def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
     """Repeat the self-fencing request if the target announced a watchdog. Without one, waiting proves nothing."""
     if drive.returns > 1:
         return end(drive, _PERHAPS_NOT_RESET)
-    return begin(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
+    return begin(drive) if has_watchdog else _handle_refusal(drive, drive.op.target, NO_DEVICE)
 
 
-def reset_over(drive: Drive, *, member: bool, quorate: bool) -> list[Effect]:
+def finish_wait(drive: OwnedOperation, *, member: bool, quorate: bool) -> list[Effect]:
     """End the operation after the wait. The wait proves a reset only if the target cannot have had quorum."""
     if member:
         return end(drive, _STILL_MEMBER)
@@ -91,19 +91,19 @@ def reset_over(drive: Drive, *, member: bool, quorate: bool) -> list[Effect]:
     return end(drive, SUCCESS)
 
 
-def _started_anew(drive: Drive) -> list[Effect]:
+def _finish_after_restart(drive: OwnedOperation) -> list[Effect]:
     if drive.peer:
         drive.op.delegate = drive.op.target
         return end(drive, SUCCESS)  # it reset itself as requested
     return end(drive, _PERHAPS_NOT_RESET)
 
 
-def _pause(drive: Drive) -> list[Effect]:
+def _pause(drive: OwnedOperation) -> list[Effect]:
     """Give the target's fencer a second to announce its identity and find its watchdog."""
     return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
 
 
-def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
+def _handle_refusal(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
     """Retry or abandon self-fencing after the target reported that it cannot reset itself."""
     if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
         drive.refusals += 1

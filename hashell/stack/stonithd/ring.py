@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from hashell.stack.wire.stonithd.operation import FenceOp
 
 
-class Ring:
+class MembershipView:
     """Tracks cluster members by case-insensitive name. Membership and process group events may come in any order."""
 
     def __init__(self) -> None:
@@ -19,7 +19,7 @@ class Ring:
         self._parted: set[str] = set()  # nodes whose fencer has ever been separated from this one
         self._resumed: set[str] = set()  # resumed in the process group ahead of the membership update
 
-    def hear(self, nodes: Iterable[str]) -> None:
+    def update_members(self, nodes: Iterable[str]) -> None:
         """Update the cluster members, with or without a fencer, and number the new arrivals."""
         here = frozenset(name.lower() for name in nodes)
         for name in sorted(here - self._here - self._resumed) if self._here is not None else ():
@@ -47,7 +47,7 @@ class Ring:
     def __contains__(self, node: str) -> bool:
         return node.lower() in (self._here or ())
 
-    def may_have_come_since(self, op: FenceOp) -> bool:
+    def may_have_restarted(self, op: FenceOp) -> bool:
         """Return whether the target may have restarted since the request, or this fencer missed the request.
 
         Fencer rejoins count too, because a very fast restart causes no membership change.
@@ -58,7 +58,7 @@ class Ring:
         """Return a value that changes whenever the target rejoins the cluster or the fencers' group."""
         return self.arrival(op.target), op.rejoins
 
-    def is_before_our_time(self, op: FenceOp) -> bool:
+    def predates_this_fencer(self, op: FenceOp) -> bool:
         """Return whether the operation was requested before this fencer first met its owner.
 
         That holds if the request was not seen here and the two have never been separated since.

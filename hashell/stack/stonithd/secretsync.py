@@ -21,7 +21,7 @@ from hashell.model.values import is_true
 from hashell.ra.process import RunningProcess
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 log = logging.getLogger(__name__)
 
@@ -67,7 +67,7 @@ def _lacks_any(secrets: Iterable[Secret], settings: NodeSettings) -> bool:
 
 
 async def _run_sync(settings: NodeSettings) -> None:
-    env = {name: value for name, value in with_our_code(os.environ).items() if not name.startswith("CIB_")}
+    env = {name: value for name, value in with_hashell_pythonpath(os.environ).items() if not name.startswith("CIB_")}
     if settings.embedded:
         env |= {"HASHELL_EMBEDDED_DIR": str(settings.state_dir.parent.parent), "HASHELL_TALK_TO": settings.name}
     options = ["-o", "core.force=no", "-o", "core.wait=no"]  # root's preferences do not apply to the daemon

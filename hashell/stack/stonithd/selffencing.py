@@ -40,7 +40,7 @@ METADATA = AgentMetadata(
 # Marks an entry that comes from the sender's saved state. Only "no watchdog" is shared this way.
 _KEPT = "kept"
 # Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
-_PATIENCE = 10.0
+_WATCHDOG_GRACE = 10.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class MustLeave(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class KeepTold(Effect):
+class SaveWatchdogTimeouts(Effect):
     """Save each node's watchdog timeout for the next fencer: in ms, 0 for no watchdog, None if not announced."""
 
     told: Mapping[str, int | None]
@@ -89,7 +89,7 @@ class SelfFencing:
                 etree.SubElement(poke, "node", {"uname": name, RESETS_IN: "0", _KEPT: "true"})
         return poke
 
-    def greeted(self, sender: str, poke: etree._Element) -> list[Effect]:
+    def record_greeting(self, sender: str, poke: etree._Element) -> list[Effect]:
         told, known = poke.get(RESETS_IN), self._known
         self._told[sender.lower()] = None if told is None else integer_of(poke, RESETS_IN)
         for node in poke.iterchildren("node"):
@@ -98,7 +98,7 @@ class SelfFencing:
                 self._before[name] = resets_in
             else:
                 self._told.setdefault(name, resets_in)
-        return [KeepTold(self._known)] if self._known != known else []
+        return [SaveWatchdogTimeouts(self._known)] if self._known != known else []
 
     @property
     def _known(self) -> dict[str, int | None]:
@@ -143,4 +143,4 @@ class SelfFencing:
             return False
         if self._unguarded_since is None:
             self._unguarded_since = now
-        return now - self._unguarded_since >= _PATIENCE
+        return now - self._unguarded_since >= _WATCHDOG_GRACE

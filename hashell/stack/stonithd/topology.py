@@ -28,7 +28,7 @@ class LevelKey:
             return self.value.lower() == node.lower()
         if self.kind == "pattern":
             try:
-                return patterns.extended(self.value).search(node) is not None
+                return patterns.compile_posix(self.value).search(node) is not None
             except patterns.PatternError:
                 return False
         name, _, value = self.value.partition("=")

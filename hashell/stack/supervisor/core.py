@@ -136,7 +136,7 @@ class Kill(Effect):
 
 
 @dataclass(frozen=True, slots=True)
-class TellState(Effect):
+class ReportState(Effect):
     """Report the node's state, by its Pacemaker name, to the pacemakerd service."""
 
     state: str
@@ -183,7 +183,7 @@ class Supervisor:
         assert self.phase is Phase.INIT
         self.phase = Phase.RUNNING
         spawns: list[Effect] = [Spawn(name) for name in self.children]
-        return [*spawns, TellState("running")]
+        return [*spawns, ReportState("running")]
 
     def spawned(self, name: str, pid: int, now: float) -> list[Effect]:
         """Record the process created for a Spawn effect."""
@@ -206,7 +206,7 @@ class Supervisor:
             SetTimer(f"respawn {name}", _FORK_AGAIN_SECONDS),
         ]
 
-    def mend(self, running: Mapping[str, int]) -> list[Effect]:
+    def reconcile(self, running: Mapping[str, int]) -> list[Effect]:
         """Recover after effects were only partly executed: start missing daemons, or continue the stop.
 
         `running` has the PID of each existing daemon.
@@ -297,7 +297,7 @@ class Supervisor:
         if self.phase in (Phase.STOPPING, Phase.STOPPED):
             return []
         self.phase, self.exit_code, self.ring_lost = Phase.STOPPING, exit_code, False
-        effects: list[Effect] = [TellState(STOPPING), CancelTimer("ring grace")]
+        effects: list[Effect] = [ReportState(STOPPING), CancelTimer("ring grace")]
         controller = self._controller_for_stop()
         for name, child in self.children.items():
             if child.waiting:
@@ -344,7 +344,7 @@ class Supervisor:
         if name != CONTROLLER:
             return effects + self._stop_next()
         if code == ExitCode.OK:
-            return [*effects, TellState(COMPLETE), *self._stop_next()]
+            return [*effects, ReportState(COMPLETE), *self._stop_next()]
         if code not in (ExitCode.FATAL, ExitCode.PANIC) and (controller := self._controller_for_stop()):
             return effects + controller
         warning = LogLine(

@@ -15,7 +15,7 @@ from typing import ClassVar
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.wire.ipc.places import own_place
+from hashell.stack.wire.ipc.places import fallback_ipc_dir
 
 _FOR_OTHERS_TO_WRITE = stat.S_IWGRP | stat.S_IWOTH
 
@@ -30,7 +30,7 @@ class FolderUnusable(Diagnostic):
     helps = "make it writable for the user that runs the node, or remove it"
 
 
-def make_folders(settings: NodeSettings) -> None:
+def make_node_directories(settings: NodeSettings) -> None:
     """Create the node's missing directories and set their owners. Raises HashellError.
 
     Only the owner may write to them, so that other users cannot replace files that the daemons open.
@@ -40,7 +40,7 @@ def make_folders(settings: NodeSettings) -> None:
         owner = (pwd.getpwnam(settings.user).pw_uid, grp.getgrnam(settings.group).gr_gid)
     for path, shared, mode in (
         (settings.run_dir, False, 0o755),
-        (own_place(settings, root=False), True, 0o711),
+        (fallback_ipc_dir(settings, root=False), True, 0o711),
         (settings.ring_dir, False, 0o755),
         (settings.agent_dir, False, 0o755),
         (settings.state_dir, False, 0o755),
@@ -51,7 +51,7 @@ def make_folders(settings: NodeSettings) -> None:
         _make_usable(path, mode, owner if shared else (-1, -1))
 
 
-def make_remote_folders(settings: NodeSettings) -> None:
+def make_remote_directories(settings: NodeSettings) -> None:
     """Create the directories of a remote node, which needs no cluster user or CIB. Raises HashellError."""
     for path, mode in (
         (settings.run_dir, 0o755),
@@ -74,7 +74,7 @@ def _make_usable(path: Path, mode: int, owner: tuple[int, int]) -> None:
 def _make(path: Path, mode: int, owner: tuple[int, int]) -> None:
     made = not path.exists()
     path.mkdir(parents=True, exist_ok=True)
-    follow = 0 if _ours_to_follow(path) else os.O_NOFOLLOW
+    follow = 0 if _is_trusted_link(path) else os.O_NOFOLLOW
     folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC | follow)
     try:
         found = os.fstat(folder)
@@ -90,6 +90,6 @@ def _make(path: Path, mode: int, owner: tuple[int, int]) -> None:
         raise PermissionError(13, "not writable")
 
 
-def _ours_to_follow(path: Path) -> bool:
+def _is_trusted_link(path: Path) -> bool:
     """Return whether the path itself, if a symlink, is owned by root or the current user."""
     return os.lstat(path).st_uid in (0, os.geteuid())

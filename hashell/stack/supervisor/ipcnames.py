@@ -43,7 +43,7 @@ class HeldNames:
                     who = holder_of(self._settings.ipc_name(service))
                     raise HashellError(name_taken(self._settings, service, who)) from None
 
-    def turn_away(self, daemon: str, selector: selectors.BaseSelector) -> None:
+    def reject_clients(self, daemon: str, selector: selectors.BaseSelector) -> None:
         """Disconnect the clients of a daemon that is down, so that they do not wait for it."""
         for held in self._sockets.get(daemon, {}).values():
             if held.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN) and held not in selector.get_map():

@@ -14,7 +14,7 @@ from typing import ClassVar
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.folders import FolderUnusable, make_folders
+from hashell.stack.supervisor.folders import FolderUnusable, make_node_directories
 
 SUPERVISOR = "hashelld"  #: name of its process
 _TRIES = 20
@@ -70,7 +70,7 @@ class NodeLock:
         """Recreate the node's directories and the PID file if they were removed. Raises HashellError."""
         if self._is_file(self.fd) and self._settings.log_dir.is_dir():
             return  # check no more, so that a stalled disk cannot block the supervisor
-        make_folders(self._settings)
+        make_node_directories(self._settings)
         if self._is_file(self.fd):
             return
         former = self.fd

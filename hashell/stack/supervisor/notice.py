@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 from collections.abc import Mapping
 
-from hashell.model.silentdaemons import ATTRIBUTE, written
+from hashell.model.silentdaemons import ATTRIBUTE, format_unresponsive
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.ipc.client import IpcError
@@ -16,7 +16,7 @@ _ANSWER_SECONDS = 10.0
 _AGAIN_SECONDS = 1.0
 
 
-class SilenceNotice:
+class UnresponsiveAttribute:
     """Publishes the unresponsive daemons: `say` sets them, and the `keep` task updates the node attribute.
 
     If the attribute manager itself is unresponsive, the update is retried with the latest value.
@@ -30,7 +30,7 @@ class SilenceNotice:
         self._changed = asyncio.Event()
 
     def say(self, silent: Mapping[str, int]) -> None:
-        self._text = written(silent)
+        self._text = format_unresponsive(silent)
         if self._text != self._told:
             self._changed.set()
 
@@ -40,12 +40,12 @@ class SilenceNotice:
             self._changed.clear()
             while (text := self._text) != self._told:
                 with contextlib.suppress(IpcError, TimeoutError):
-                    await self._tell(text)
+                    await self._publish(text)
                     self._told = text
                     continue
                 await asyncio.sleep(_AGAIN_SECONDS)
 
-    async def _tell(self, text: str | None) -> None:
+    async def _publish(self, text: str | None) -> None:
         client = AttrdClient(self._settings, _CLIENT, timeout=_ANSWER_SECONDS)
         try:
             await client.connect(patience=_ANSWER_SECONDS)

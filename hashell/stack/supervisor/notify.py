@@ -6,7 +6,7 @@ import contextlib
 import socket
 from collections.abc import MutableMapping
 
-_WORDS = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID")
+_VARIABLES = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID")
 
 
 class ServiceManager:
@@ -15,7 +15,7 @@ class ServiceManager:
     """
 
     def __init__(self, environ: MutableMapping[str, str], pid: int) -> None:
-        taken = {name: environ.pop(name, "") for name in _WORDS}
+        taken = {name: environ.pop(name, "") for name in _VARIABLES}
         self._address = taken["NOTIFY_SOCKET"]
         if self._address.startswith("@"):
             self._address = "\0" + self._address[1:]
@@ -26,15 +26,15 @@ class ServiceManager:
 
     def ready(self, status: str) -> None:
         """Report that startup is complete."""
-        self._say(f"READY=1\nSTATUS={status}")
+        self._send(f"READY=1\nSTATUS={status}")
 
     def stopping(self) -> None:
-        self._say("STOPPING=1\nSTATUS=stopping: resources move away")
+        self._send("STOPPING=1\nSTATUS=stopping: resources move away")
 
     def alive(self) -> None:
-        self._say("WATCHDOG=1")
+        self._send("WATCHDOG=1")
 
-    def _say(self, text: str) -> None:
+    def _send(self, text: str) -> None:
         if not self._address:
             return
         # A service manager that does not listen must not stop a cluster node.

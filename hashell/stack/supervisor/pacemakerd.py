@@ -23,9 +23,9 @@ from hashell.model.commandcodes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.frame import Daemon
 from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
-from hashell.stack.supervisor.notice import SilenceNotice
+from hashell.stack.supervisor.notice import UnresponsiveAttribute
 from hashell.stack.watchdog import guard, sbd
-from hashell.stack.watchdog.keeping import WatchdogKeeping
+from hashell.stack.watchdog.keeping import WatchdogManager
 from hashell.stack.watchdog.quorumloss import QuorumLoss
 from hashell.stack.watchdog.vote import ShutdownVote
 from hashell.stack.wire.access.gate import Gate
@@ -52,11 +52,11 @@ class PacemakerdService(Daemon[None]):
         self.pids: dict[str, int] = {}
         self.checked = int(time.time())
         self._control = control
-        keeping = None if settings.embedded else WatchdogKeeping(settings)
+        keeping = None if settings.embedded else WatchdogManager(settings)
         self._watchdog = self.own(keeping) if keeping else None
         self._vote: ShutdownVote | None = None
         self._quorum: QuorumLoss | None = None  #: followed from the first ping of sbd
-        self._notice = SilenceNotice(settings)
+        self._notice = UnresponsiveAttribute(settings)
         self._told: set[str] = set()  # sbd connections that were sent the shutdown_complete state
         self._sbd_knows = False
         self.serve("pacemakerd", gate=Gate("pacemakerd"))
@@ -95,14 +95,14 @@ class PacemakerdService(Daemon[None]):
             self._notice.say(note["silent"])
             if note["answered"]:
                 self.checked = int(time.time())  # sbd resets the host if this becomes stale
-        if self.state == STOPPING != before and guard.look(self.settings).resets_in:
+        if self.state == STOPPING != before and guard.read_protection(self.settings).resets_in:
             self._vote = self.own(ShutdownVote(self.settings))
             self.tasks.start(self._vote.announce())
         if self.state == COMPLETE != before and self._watchdog is not None:
-            guard.say(self.settings, guard.look(self.settings).resets_in)
+            guard.publish_reset_timeout(self.settings, guard.read_protection(self.settings).resets_in)
             self._watchdog.stand_down()
             if MEMBERSHIP in self.pids:
-                sbd.end_without_disk()  # it would reset the host when membership stops
+                sbd.stop_if_diskless()  # it would reset the host when membership stops
 
     # -- requests -----------------------------------------------------------------------------------------
 

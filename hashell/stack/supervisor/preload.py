@@ -18,7 +18,7 @@ def import_daemons(modules: Iterable[str]) -> None:
         importlib.import_module(name)
 
 
-def settle() -> None:
+def freeze_heap() -> None:
     """Release unused memory and freeze all live objects, so that garbage collection leaves shared pages clean."""
     gc.collect()
     trim = getattr(ctypes.CDLL(None), "malloc_trim", None)

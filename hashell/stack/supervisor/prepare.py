@@ -123,7 +123,7 @@ def name_taken(settings: NodeSettings, service: str, who: Credentials | None) ->
     """Return the diagnostic for an IPC name held by another cluster stack or an untrusted user."""
     name = settings.ipc_name(service)
     if who is not None and who.uid not in services.trusted_servers(settings, service):
-        return services.served_by_stranger(name, who)
+        return services.diagnose_untrusted_server(name, who)
     return IpcNameInUse(name=name, holder=services.describe(who) if who else "")
 
 
@@ -143,7 +143,7 @@ def foreign_server(settings: NodeSettings, service: str) -> int:
     return who.pid if who is not None and name and not name.startswith(SUPERVISOR) else 0
 
 
-def foreign_ring(settings: NodeSettings) -> int:
+def corosync_pid(settings: NodeSettings) -> int:
     """Return the PID of the Corosync that serves cmap on this host, or 0.
 
     Raises HashellError if an untrusted user holds a membership service, which would give them control of the daemons.

@@ -27,7 +27,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
-from hashell.stack.faults import Suspects
+from hashell.stack.faults import CrashingInputs
 from hashell.stack.runtime import allow_many_files, log_level, run_daemon
 from hashell.stack.supervisor import core
 from hashell.stack.supervisor.core import PACEMAKERD
@@ -35,8 +35,8 @@ from hashell.stack.supervisor.ipcnames import HeldNames
 from hashell.stack.supervisor.nodelock import NodeLock
 from hashell.stack.supervisor.notify import ServiceManager
 from hashell.stack.supervisor.panic import panic
-from hashell.stack.supervisor.preload import settle
-from hashell.stack.supervisor.questions import Questions
+from hashell.stack.supervisor.preload import freeze_heap
+from hashell.stack.supervisor.questions import LivenessChecks
 from hashell.stack.supervisor.silence import PERIOD
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.services import peer_of, trusted_servers
@@ -79,7 +79,7 @@ class NodeProcess:
         self._core = core.Supervisor(specs)
         self._specs = {spec.name: spec for spec in specs}
         self._names = HeldNames(settings, specs)
-        self._suspects = {spec.name: Suspects() for spec in specs}
+        self._suspects = {spec.name: CrashingInputs() for spec in specs}
         self._pids: dict[int, str] = {}
         self._words: dict[str, int] = {}
         self._timers: dict[str, float] = {}
@@ -91,7 +91,7 @@ class NodeProcess:
         self._finished: int | None = None
         self._interrupts = 0
         self._selector = selectors.DefaultSelector()
-        self._questions = Questions(settings, specs, self._selector, lambda: self._tell(answered=True))
+        self._questions = LivenessChecks(settings, specs, self._selector, lambda: self._send_state(answered=True))
         self._wake_read, self._wake_write = socket.socketpair()
         self.last_words = ""  # the last fatal error of a daemon, for the caller
 
@@ -112,7 +112,7 @@ class NodeProcess:
         if self._lock is not None:
             self._timers[_KEEP] = time.monotonic() + _KEEP_SECONDS
         self._timers[_ASK] = time.monotonic() + PERIOD
-        settle()
+        freeze_heap()
         self._guard(lambda: self._apply(self._core.start()))
         while self._finished is None:
             self._guard(self._turn)
@@ -156,7 +156,7 @@ class NodeProcess:
             elif name == _ASK:
                 self._ask_daemons(now, now - due)
             elif name == _MEND:
-                self._apply(self._core.mend({name: pid for pid, name in self._pids.items()}))
+                self._apply(self._core.reconcile({name: pid for pid, name in self._pids.items()}))
             else:
                 self._apply(self._core.timer(name, now))
 
@@ -214,7 +214,7 @@ class NodeProcess:
             name = self._pids.pop(pid, None)
             if name is None:
                 continue
-            words, blamed = self._take_words(name)
+            words, blamed = self._read_exit_report(name)
             for suspect in blamed:
                 self._suspects[name].died(suspect, time.monotonic())
             if words:
@@ -224,9 +224,9 @@ class NodeProcess:
             if self._core.phase in (core.Phase.STOPPING, core.Phase.STOPPED):
                 self._names.release(name)
             elif not self._core.children[name].pid:
-                self._names.turn_away(name, self._selector)
+                self._names.reject_clients(name, self._selector)
 
-    def _take_words(self, name: str) -> tuple[str, list[str]]:
+    def _read_exit_report(self, name: str) -> tuple[str, list[str]]:
         """Read an exited daemon's fatal error message and the blocklist keys of the input that crashed it."""
         fd = self._words.pop(name)
         try:
@@ -238,7 +238,7 @@ class NodeProcess:
             os.close(fd)
         return words, blamed
 
-    def _heard(self) -> None:
+    def _read_control_message(self) -> None:
         """Process a message from the pacemakerd service."""
         assert self._control is not None
         try:
@@ -270,11 +270,11 @@ class NodeProcess:
                     self._signal(name, signal.SIGTERM)
                 case core.Kill(name):
                     self._signal(name, signal.SIGKILL)
-                case core.TellState(state):
+                case core.ReportState(state):
                     self._state = state
                     if state == "shutting_down":
                         self._service.stopping()
-                    self._tell()
+                    self._send_state()
                 case core.Panic(reason):
                     panic(self._settings, reason)
                     self._finished = ExitCode.PANIC
@@ -292,7 +292,7 @@ class NodeProcess:
         if pid:
             os.kill(pid, number)
 
-    def _tell(self, *, answered: bool = False) -> None:
+    def _send_state(self, *, answered: bool = False) -> None:
         """Send the node's state to the pacemakerd service. `answered`: a daemon has just passed a liveness check."""
         if self._control is not None:
             note = {
@@ -329,7 +329,7 @@ class NodeProcess:
             control[1].close()
             self._control = control[0]
         self._apply(self._core.spawned(name, pid, time.monotonic()))
-        self._tell()
+        self._send_state()
 
     def _channels(
         self, name: str, opened: contextlib.ExitStack
@@ -346,7 +346,7 @@ class NodeProcess:
         opened.enter_context(ours)
         opened.enter_context(theirs)
         ours.setblocking(False)
-        self._selector.register(ours, selectors.EVENT_READ, self._heard)
+        self._selector.register(ours, selectors.EVENT_READ, self._read_control_message)
         opened.callback(self._selector.unregister, ours)
         return words, (ours, theirs)
 
@@ -403,7 +403,7 @@ class NodeProcess:
             # Held by a daemon, the lock would make a dead node look alive.
             os.close(self._lock.fd)
         os.setpgid(0, 0)
-        become(self._settings, spec, parent)
+        set_up_daemon_process(self._settings, spec, parent)
         try:
             module = importlib.import_module(spec.module)
         except ImportError as error:
@@ -418,10 +418,10 @@ class NodeProcess:
         settings = replace(self._settings, refused=refused, listeners=listeners, resumes=resumes, leaves=leaves)
         settings = replace(settings, respawned=self._core.children[spec.name].ended)
         blame = functools.partial(_blame, words)
-        return run_daemon(settings, spec.name, functools.partial(_guarded, main, words), blame)
+        return run_daemon(settings, spec.name, functools.partial(_run_reporting_errors, main, words), blame)
 
 
-async def _guarded(main: Main, words: int, settings: NodeSettings, stop: object) -> int:
+async def _run_reporting_errors(main: Main, words: int, settings: NodeSettings, stop: object) -> int:
     """Run a daemon, and send a HashellError to the supervisor as a message without a traceback."""
     try:
         return await main(settings, stop)
@@ -436,12 +436,12 @@ def _blame(words: int, name: str) -> None:
     os.write(words, (_BLAMED + name).encode())
 
 
-def call_process(name: str) -> None:
+def set_process_name(name: str) -> None:
     """Set the process name shown by `ps` and `pgrep`."""
     ctypes.CDLL(None).prctl(_PR_SET_NAME, name.encode()[:15], 0, 0, 0)
 
 
-def become(settings: NodeSettings, spec: core.DaemonSpec, parent: int) -> None:
+def set_up_daemon_process(settings: NodeSettings, spec: core.DaemonSpec, parent: int) -> None:
     """Set a forked daemon's priority, user and name, and make it die with the supervisor."""
     if spec.priority:
         try:
@@ -458,4 +458,4 @@ def become(settings: NodeSettings, spec: core.DaemonSpec, parent: int) -> None:
     libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
     if os.getppid() != parent:
         sys.exit(int(ExitCode.DISCONNECT))
-    call_process(f"hashelld-{spec.name}")
+    set_process_name(f"hashelld-{spec.name}")

@@ -5,7 +5,7 @@ could have responded counts. That excludes the supervisor's own delays, time spe
 and time before the first response, when it waits for other daemons.
 
 A daemon stopped by a signal or debugger counts even before its first response. One that computes or waits for a disk
-indefinitely is killed after `LONGEST`, which also applies if the kernel provides no statistics.
+indefinitely is killed after `MAX_HANG_TIMEOUT`, which also applies if the kernel provides no statistics.
 
 Daemons that hang together are killed together, even if one answered one more check. A new controller that had to wait
 another period for the CIB manager would return too late, and its node would be fenced.
@@ -17,13 +17,13 @@ from typing import NamedTuple
 
 PERIOD = 2.0  # seconds between checks
 # The usual monitor interval. A DNS lookup can block a daemon for half as long.
-PATIENCE = 10.0
-LONGEST = 120.0
+HANG_TIMEOUT = 10.0
+MAX_HANG_TIMEOUT = 120.0
 # A daemon that still responds this long after its start has recovered, and its timeout is reset.
 _CALM = 600.0
 
 
-class Life(NamedTuple):
+class ProcessActivity(NamedTuple):
     """A process's state and CPU demand, from /proc."""
 
     state: str = ""  #: its letter in /proc, "" when that is unknown
@@ -34,42 +34,42 @@ class Life(NamedTuple):
         return self.state in ("T", "t")
 
 
-class Silence:
+class HangDetector:
     """Tracks how long one daemon has been unresponsive. The timeout doubles if it hangs again soon."""
 
     def __init__(self) -> None:
-        self._patience = PATIENCE
+        self._patience = HANG_TIMEOUT
         self._began = 0.0
         self._answered = False
-        self._before: Life = Life()
+        self._before: ProcessActivity = ProcessActivity()
         self.idle = 0.0  #: seconds in which it could have answered
         self._whole = 0.0
 
     def begins(self, now: float) -> None:
         """Start tracking a new process."""
         self._began, self._answered = now, False
-        self._over()
+        self._reset()
 
-    def _over(self) -> None:
+    def _reset(self) -> None:
         self.idle = self._whole = 0.0
-        self._before = Life()
+        self._before = ProcessActivity()
 
     def heard(self, now: float) -> None:
         """Record a response."""
         self._answered = True
-        self._over()
+        self._reset()
         if now - self._began > _CALM:
-            self._patience = PATIENCE
+            self._patience = HANG_TIMEOUT
 
-    def lasts(self, late: float, life: Life) -> bool:
+    def lasts(self, late: float, life: ProcessActivity) -> bool:
         """Record another unanswered period, less the supervisor's `late` seconds, and return whether it is hung."""
         before, self._before = self._before, life
         if not self._answered and not life.stopped:
             return False
         seconds = max(0.0, PERIOD - late)
         self._whole += seconds
-        self.idle += seconds if life.stopped else max(0.0, seconds - _worked(before, life))
-        if self.idle < self._patience and self._whole < LONGEST:
+        self.idle += seconds if life.stopped else max(0.0, seconds - _busy_seconds(before, life))
+        if self.idle < self._patience and self._whole < MAX_HANG_TIMEOUT:
             return False
         self._give_up()
         return True
@@ -83,10 +83,10 @@ class Silence:
 
     def _give_up(self) -> None:
         self.idle = self._whole = 0.0
-        self._patience = min(2 * self._patience, LONGEST)
+        self._patience = min(2 * self._patience, MAX_HANG_TIMEOUT)
 
 
-def _worked(before: Life, life: Life) -> float:
+def _busy_seconds(before: ProcessActivity, life: ProcessActivity) -> float:
     """Return the seconds for which a process was busy in the last period; the whole period if unknown."""
     if before.busy is None or life.busy is None or life.busy < before.busy or life.state == "D":
         return PERIOD

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from hashell.model.timing import WATCHDOG_CHECK_SHARE
 
-LOOKS = 5  # health checks per watchdog timeout
+CHECKS_PER_TIMEOUT = 5  # health checks per watchdog timeout
 
 
-class Keeper:
+class FeedPolicy:
     """Decides when to feed the watchdog. `seconds` is its timeout; times are monotonic seconds."""
 
     def __init__(self, seconds: float) -> None:
@@ -20,7 +20,7 @@ class Keeper:
         self.armed = False
         self._last = 0.0
 
-    def looked(self, *, well: bool, asked: float, now: float) -> bool:
+    def record_check(self, *, well: bool, asked: float, now: float) -> bool:
         """Return whether to feed the watchdog after a health check that began at `asked`.
 
         The first result after a pause of this process is ignored: the membership daemon may have paused too, and not

@@ -35,7 +35,7 @@ def own_file(settings: NodeSettings) -> Path:
     return settings.run_dir / "watchdog"
 
 
-def look(settings: NodeSettings) -> Guard:
+def read_protection(settings: NodeSettings) -> Guard:
     """Return this host's current self-fencing status."""
     if settings.embedded:
         return Guard()
@@ -50,8 +50,8 @@ def look(settings: NodeSettings) -> Guard:
     return Guard(bool(kept), kept)
 
 
-def say(settings: NodeSettings, resets_in: int) -> None:
-    """Record the reset timeout in milliseconds, which `look` reports for as long as this process lives."""
+def publish_reset_timeout(settings: NodeSettings, resets_in: int) -> None:
+    """Record the reset timeout in milliseconds, which `read_protection` reports for as long as this process lives."""
     with contextlib.suppress(OSError):  # peers then do not rely on the watchdog
         write_atomically(own_file(settings), f"{os.getpid()} {resets_in}\n", mode=0o644)
 
@@ -65,18 +65,18 @@ def own_device() -> Path | None:
 
 def obstacle(settings: NodeSettings) -> str:
     """Return why watchdog fencing is unsafe on this node, or ''."""
-    found = look(settings)
+    found = read_protection(settings)
     if found.problem:
         return f"stonith-watchdog-timeout cannot rely on this node's sbd: {found.problem}"
     if not found.there and own_device() is None:
         return "stonith-watchdog-timeout needs sbd or a watchdog on every node, and this one has none"
     with_disk = found.there and not found.resets_in
-    if not with_disk and _is_pair(settings):
+    if not with_disk and _is_two_node(settings):
         return "stonith-watchdog-timeout needs a third vote: in a two-node split, both nodes keep quorum"
     return ""
 
 
-def _is_pair(settings: NodeSettings) -> bool:
+def _is_two_node(settings: NodeSettings) -> bool:
     """Return whether two_node is set without a quorum device, so that each node has quorum alone."""
     try:
         conf = CorosyncText(read_text(settings.corosync_conf))

@@ -11,12 +11,12 @@ from lxml import etree
 
 from hashell.model.document import CallOption, Rc
 from hashell.model.query import CibQuery
-from hashell.model.selffencing import waiting_ms
+from hashell.model.selffencing import read_watchdog_option_ms
 from hashell.model.timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog.core import LOOKS, Keeper
+from hashell.stack.watchdog.core import CHECKS_PER_TIMEOUT, FeedPolicy
 from hashell.stack.watchdog.device import Watchdog
-from hashell.stack.watchdog.guard import own_device, own_file, say
+from hashell.stack.watchdog.guard import own_device, own_file, publish_reset_timeout
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient, VotequorumClient
 from hashell.stack.wire.corosync.cpg import group_name
@@ -40,7 +40,7 @@ def _ignore(*_: object) -> None:
     """Ignore CPG callbacks; this client joins no group."""
 
 
-class WatchdogKeeping:
+class WatchdogManager:
     """Feeds the watchdog while the node is healthy.
 
     `follow` and `feed` run until the process exits. Unless `stand_down` was called, the watchdog then stays armed.
@@ -49,7 +49,7 @@ class WatchdogKeeping:
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
         self._watchdog: Watchdog | None = None
-        self._keeper = Keeper(0)
+        self._keeper = FeedPolicy(0)
         self._wanted = 0  #: the timeout in seconds that follows from the option
         self._groups: CpgClient | None = None
         self._votes: VotequorumClient | None = None
@@ -68,8 +68,8 @@ class WatchdogKeeping:
     async def feed(self) -> None:
         while not self._over:
             if self._watchdog is not None:
-                await self._turn(self._watchdog)
-            await asyncio.sleep(self._keeper.seconds / LOOKS or _IDLE_SECONDS)
+                await self._check_and_feed(self._watchdog)
+            await asyncio.sleep(self._keeper.seconds / CHECKS_PER_TIMEOUT or _IDLE_SECONDS)
 
     def stand_down(self) -> None:
         """Disarm the watchdog after a clean stop, when no resources remain.
@@ -81,7 +81,7 @@ class WatchdogKeeping:
         if watchdog is not None:
             watchdog.disarm()
 
-    def _put_away(self) -> None:
+    def _disable(self) -> None:
         self._keeper.armed = False
         watchdog, self._watchdog = self._watchdog, None
         if watchdog is not None:
@@ -109,14 +109,14 @@ class WatchdogKeeping:
         """Replace the watchdog if the option asks for another timeout. That disarms it until it is fed again."""
         if self._watchdog is not None and self._watchdog.seconds == self._wanted:
             return
-        self._put_away()
+        self._disable()
         device = own_device()
         if device is not None and self._wanted >= _LEAST_SECONDS:
-            self._watchdog, self._keeper = Watchdog(device, self._wanted), Keeper(self._wanted)
+            self._watchdog, self._keeper = Watchdog(device, self._wanted), FeedPolicy(self._wanted)
 
     async def _read_option(self) -> int:
         found = await self._ask_cib(_OPTION)
-        return 0 if found is None else waiting_ms(CibQuery(found).options().sources())
+        return 0 if found is None else read_watchdog_option_ms(CibQuery(found).options().sources())
 
     async def _ask_cib(self, path: str) -> etree._Element | None:
         client = CibClient(self._settings, _CLIENT, rw=False)
@@ -133,16 +133,18 @@ class WatchdogKeeping:
 
     # -- feeding ---------------------------------------------------------------------------------------------
 
-    async def _turn(self, watchdog: Watchdog) -> None:
+    async def _check_and_feed(self, watchdog: Watchdog) -> None:
         asked, armed = time.monotonic(), self._keeper.armed
         try:
             async with asyncio.timeout(self._keeper.seconds * WATCHDOG_CHECK_SHARE):
-                well = await self._is_well()
+                well = await self._is_healthy()
         except _FAILURES as error:
             log.debug("cannot check the node's health: %s", error or "no answer in time")
             well = False
             await self._disconnect()
-        if self._watchdog is not watchdog or not self._keeper.looked(well=well, asked=asked, now=time.monotonic()):
+        if self._watchdog is not watchdog or not self._keeper.record_check(
+            well=well, asked=asked, now=time.monotonic()
+        ):
             return
         # Only a healthy node may change an armed watchdog: an isolated one would escape the reset that its peers await.
         self._apply_option()
@@ -150,7 +152,7 @@ class WatchdogKeeping:
             self._feed_device(watchdog, armed=armed)
         elif self._watchdog is not None:
             now = time.monotonic()
-            self._keeper.looked(well=True, asked=now, now=now)
+            self._keeper.record_check(well=True, asked=now, now=now)
             self._feed_device(self._watchdog, armed=False)
 
     def _feed_device(self, watchdog: Watchdog, *, armed: bool) -> None:
@@ -166,14 +168,14 @@ class WatchdogKeeping:
             self._refusal, seconds = "", watchdog.resets_in
             self._keeper.seconds = seconds
             log.info("%s resets this host if it hangs or has no majority for %d s", watchdog.path, seconds)
-            say(self._settings, seconds * 1000)
+            publish_reset_timeout(self._settings, seconds * 1000)
 
     def _refuse(self, reason: str) -> None:
         if reason != self._refusal:
             self._refusal = reason
             log.error("%s", reason)
 
-    async def _is_well(self) -> bool:
+    async def _is_healthy(self) -> bool:
         """Return whether this node is quorate and its controller is in the controllers' group."""
         if self._groups is None or self._votes is None:
             self._groups = CpgClient(self._settings, on_deliver=_ignore, on_confchg=_ignore)
@@ -183,7 +185,7 @@ class WatchdogKeeping:
             self._node = await self._groups.local_nodeid()
         info = await self._votes.info(self._node)
         if info.flags & INFO_TWONODE:
-            self._put_away()
+            self._disable()
             self._refuse("watchdog fencing needs a third vote: in a two-node split, both nodes keep quorum")
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
         return self._node in members and bool(info.flags & INFO_QUORATE)

@@ -147,7 +147,7 @@ def _find_open_watchdog(pid: int, options: SbdOptions) -> Path | None:
     return next((path for path in opened if path == configured or is_watchdog(path)), None)
 
 
-def end_without_disk() -> None:
+def stop_if_diskless() -> None:
     """Stop a diskless sbd gracefully, which disarms the watchdog."""
     pid = process()
     if pid and not read_state().has_disk:

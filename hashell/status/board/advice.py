@@ -19,21 +19,24 @@ def with_warnings(board: Board, cib: etree._Element, known: Warnings | None = No
     """Return the board with configuration warnings. `known` supplies cached warnings for the same configuration."""
     if board.partial:  # the hidden parts would cause false warnings
         return board
-    return replace(board, warnings=warnings_of(cib) if known is None else known)
+    return replace(board, warnings=find_config_warnings(cib) if known is None else known)
 
 
-def warnings_of(cib: etree._Element) -> Warnings:
+def find_config_warnings(cib: etree._Element) -> Warnings:
     """Return warnings about configuration mistakes that would not show up as an immediate failure."""
     if cib.find("configuration/resources//nvpair") is None:
         return ()
-    from hashell.grammar.checkaddresses import unbrought, unconnected  # slow to import
+    from hashell.grammar.checkaddresses import check_required_addresses, check_server_reachability  # slow to import
     from hashell.grammar.checkorders import find_order_cycles
-    from hashell.grammar.checkrules import contradictions
+    from hashell.grammar.checkrules import check_contradictions
     from hashell.grammar.cib import Cib
 
     root = etree.Element("cib")
     root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # Cib adds missing sections
     config = Cib(root)
     elements = config.objects()
-    found = [check(config, elements) for check in (unconnected, unbrought, contradictions, find_order_cycles)]
+    found = [
+        check(config, elements)
+        for check in (check_server_reachability, check_required_addresses, check_contradictions, find_order_cycles)
+    ]
     return tuple((each.owner, each.message, each.hint) for warnings in found for each in warnings)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Beside:
+class DaemonState:
     """State reported by the daemons rather than the CIB. Unavailable parts are empty."""
 
     fencing: Sequence[FencingEvent] = ()  #: newest first
@@ -36,18 +36,20 @@ class Beside:
     storage: Sequence[StorageReport] = ()
 
 
-def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
+def daemon_state_from_ring(
+    fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None
+) -> DaemonState:
     """Build the daemon state from an existing view of the membership."""
     return (
-        Beside(fencing, lease=lease)
+        DaemonState(fencing, lease=lease)
         if ring is None
-        else Beside(fencing, ring.voters, lease, ring.lists, ring.shut_out, membership=ring.membership)
+        else DaemonState(fencing, ring.voters, lease, ring.lists, ring.shut_out, membership=ring.membership)
     )
 
 
-async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
+async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
     """Return the state of all daemons that answer in time, and the CIB read afterwards. Raises HashellError."""
-    beside = await _at_once(cluster) if cluster.live else Beside()
+    beside = await _query_concurrently(cluster) if cluster.live else DaemonState()
     cib = await cluster.cib()
     if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
         # A DC may have been elected since the first query.
@@ -59,21 +61,27 @@ async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
     return beside, cib
 
 
-async def _at_once(cluster: Cluster) -> Beside:
+async def _query_concurrently(cluster: Cluster) -> DaemonState:
     import asyncio  # these imports would double the time to show the status of a CIB file
     import contextlib
 
     from hashell.status.ring.lease import lease_of
-    from hashell.status.ring.services import PATIENCE, node_lists_of, read_membership, shut_out_of, voters_of
+    from hashell.status.ring.services import (
+        RING_QUERY_TIMEOUT,
+        node_lists_of,
+        read_excluded_nodes,
+        read_membership,
+        voters_of,
+    )
 
     async def history() -> Sequence[FencingEvent]:
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(RING_QUERY_TIMEOUT):
                 return await cluster.fencing_history()
         return ()
 
     source = cluster.source
-    asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), shut_out_of(source))
+    asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), read_excluded_nodes(source))
     others = asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS))
     parts, membership, storage = await asyncio.gather(others, read_membership(source), cluster.storage_reports())
-    return Beside(*parts, membership=membership, storage=storage)
+    return DaemonState(*parts, membership=membership, storage=storage)

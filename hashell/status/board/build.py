@@ -10,22 +10,22 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.client.fencedevices import fencers_of
-from hashell.client.fencereach import device_users, lacks
+from hashell.client.fencereach import device_users, find_fencing_gaps
 from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.dates import DateTime, from_epoch, parse_date
-from hashell.model.featureset import held_feature_set
+from hashell.model.featureset import pinned_feature_set
 from hashell.model.ids import base_name
-from hashell.model.operation.unfinished import put_down_on, show_as_pending
+from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.model.query.fencing import has_watchdog_fencing
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.selffencing import ATTRIBUTE, MISSING
 from hashell.model.silentdaemons import ATTRIBUTE as SILENT
-from hashell.model.silentdaemons import read as read_silent
-from hashell.model.turns import turns_in
+from hashell.model.silentdaemons import parse_unresponsive as read_silent
+from hashell.model.turns import find_rolling_markers
 from hashell.model.values import integer_of, is_true
 from hashell.model.version import CibVersion
 from hashell.stack.pengine import new_working_set
@@ -37,21 +37,26 @@ from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.absences import find_refused_replicas
 from hashell.status.board.advice import with_warnings
-from hashell.status.board.beside import Beside, ask_beside
-from hashell.status.board.confined import confined, parked_devices
-from hashell.status.board.drawn import as_file
+from hashell.status.board.beside import DaemonState, query_daemon_state
+from hashell.status.board.confined import find_confined_resources, find_unplaced_devices
+from hashell.status.board.drawn import mark_config_only
 from hashell.status.board.failures import failures_of
-from hashell.status.board.fenced import add_reasons, explaining
+from hashell.status.board.fenced import add_reasons, find_relevant_fencing
 from hashell.status.board.monitored import with_unmonitored
-from hashell.status.board.partial import is_partial, veiled
-from hashell.status.board.resting import demoted, resting
-from hashell.status.board.silence import with_silent
-from hashell.status.board.starting import with_starts
-from hashell.status.board.views import Board, HeldView, NodeView, ResourceView
-from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, with_given_up
+from hashell.status.board.partial import is_partial, mark_hidden
+from hashell.status.board.resting import find_demoted_clones, find_disabled_resources
+from hashell.status.board.silence import with_hung_controller
+from hashell.status.board.starting import with_pending_starts
+from hashell.status.board.views import Board, MoveConstraintView, NodeView, ResourceView
+from hashell.status.board.wanted import (
+    find_inactive_parts,
+    lacks_promoted_instance,
+    missing_ticket,
+    with_failed_instances,
+)
 from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
-from hashell.status.nodehealth import health_of, takes_nothing
-from hashell.status.overwritten import LEAVING, recall_starts
+from hashell.status.nodehealth import describe_health, is_banned_by_health
+from hashell.status.overwritten import LEAVING, restore_start_records
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
@@ -65,14 +70,14 @@ def read_status(
 
     `now` is the effective time of rules and failure timeouts, in epoch seconds. `silent` holds the ids of lost nodes
     whose leases are known to have expired; resources recovered elsewhere are not listed on them. `recalled` is passed
-    to `recall_starts`.
+    to `restore_start_records`.
     """
     upgraded = copy.deepcopy(cib)
-    for history in Questions().taken_over(upgraded) if silent else ():
+    for history in SchedulerInputPreparer().taken_over(upgraded) if silent else ():
         if integer_of(next(history.iterancestors("node_state")), "id") in silent:
             next(history.iterancestors()).remove(history)
-    recall_starts(upgraded, recalled)
-    show_as_pending(upgraded)
+    restore_start_records(upgraded, recalled)
+    add_pending_entries(upgraded)
     upgrade(upgraded)
     working_set = new_working_set(upgraded, now=from_epoch(int(now), time.localtime(now).tm_gmtoff))
     unpack_cluster(working_set)
@@ -87,7 +92,7 @@ def is_being_connected(node: Node) -> bool:
     return node.remote is not None and node.remote.start_pending and node.remote.pending_node is not None
 
 
-def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
+def find_connection_attempt(working_set: WorkingSet, node: Node) -> tuple[str, int]:
     """Return the cluster node that is connecting to a remote node and the start time in epoch seconds, or ("", 0)."""
     if not is_being_connected(node):
         return "", 0
@@ -101,7 +106,7 @@ def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
     return host.name, 0
 
 
-def read_whole(cib: etree._Element, now: float) -> WorkingSet:
+def read_full_status(cib: etree._Element, now: float) -> WorkingSet:
     """Unpack the CIB like `read_status`, adding the effects of lost tickets and the nodes of stopping resources.
 
     crm_mon's listings do not always show these.
@@ -115,40 +120,42 @@ def read_whole(cib: etree._Element, now: float) -> WorkingSet:
 async def read_board(cluster: Cluster) -> Board:
     """Return the current board, based on the CIB and the fencing history only. Raises HashellError."""
     fencing = await cluster.fencing_history() if cluster.live else ()
-    return build_board(await cluster.cib(), Beside(fencing))
+    return build_board(await cluster.cib(), DaemonState(fencing))
 
 
 async def read_with_ring(cluster: Cluster) -> Board:
     """Return the current board including membership state, as needed for reporting problems. Raises HashellError."""
-    beside, cib = await ask_beside(cluster)
+    beside, cib = await query_daemon_state(cluster)
     board = with_warnings(build_board(cib, beside), cib)
     if not cluster.live:
-        return as_file(board, cib)
-    return with_silent(with_starts(board, cib, time.time()), beside.silent)
+        return mark_config_only(board, cib)
+    return with_hung_controller(with_pending_starts(board, cib, time.time()), beside.silent)
 
 
 # Display order. Cluster nodes come first because they are few and control the others.
 _KINDS = ("member", "remote", "guest")
 
 
-async def state_of(cluster: Cluster, name: str) -> str:
+async def read_node_state(cluster: Cluster, name: str) -> str:
     """Return the displayed state of a node, or "" if the node is unknown. Raises HashellError."""
     return next((node.state for node in (await read_board(cluster)).nodes if node.name.lower() == name.lower()), "")
 
 
-def build_board(cib: etree._Element, beside: Beside | None = None, now: float | None = None) -> Board:
+def build_board(cib: etree._Element, beside: DaemonState | None = None, now: float | None = None) -> Board:
     """Build the status board for a CIB at `now` (epoch seconds, by default the current time)."""
-    return board_of(read_whole(cib, time.time() if now is None else now), cib, beside or Beside())
+    return board_of(read_full_status(cib, time.time() if now is None else now), cib, beside or DaemonState())
 
 
-def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Board:
+def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) -> Board:
     """Build the status board from an unpacked CIB."""
     dc = working_set.dc_node
-    rests = resting(working_set)
+    rests = find_disabled_resources(working_set)
     users = device_users(cib, working_set.now.epoch())
-    idle = idle_parts(working_set, rests).difference(parked_devices(working_set, users) if working_set.quorate else ())
-    unled = {top.id for top in demoted(working_set)}
-    ends = _ends(working_set, rests, unled)
+    idle = find_inactive_parts(working_set, rests).difference(
+        find_unplaced_devices(working_set, users) if working_set.quorate else ()
+    )
+    unled = {top.id for top in find_demoted_clones(working_set)}
+    ends = _find_stop_times(working_set, rests, unled)
     partial = is_partial(cib)
     any_failed = _has_failed_device(working_set) and not has_watchdog_fencing(CibQuery(cib))
     doubted = [node.name for node in working_set.nodes if node.unclean or (any_failed and node.online)]
@@ -167,7 +174,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
             for node in working_set.nodes
             for daemon, since in (read_silent(node.attrs.get(SILENT, "")) if node.online else {}).items()
         ),
-        unfenced=tuple(lacks(cib, users).items()) if working_set.fencing_enabled else (),
+        unfenced=tuple(find_fencing_gaps(cib, users).items()) if working_set.fencing_enabled else (),
         no_device=working_set.fencing_enabled and not working_set.have_fencing,
         version=CibVersion.of(cib),
         last_change=cib.get("cib-last-written") or "",
@@ -182,24 +189,24 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
             if view.key in rests or view.key in unled
             else view
             for rsc in working_set.resources
-            for view in (map(veiled, _resource(rsc, 0, idle)) if partial else _resource(rsc, 0, idle))
+            for view in (map(mark_hidden, _resource(rsc, 0, idle)) if partial else _resource(rsc, 0, idle))
         ),
         failures=tuple(failures_of(working_set)),
-        held=tuple(_held(cib, working_set.now)),
-        unusable=tuple(_unusable(working_set).items()),
+        held=tuple(_list_move_constraints(cib, working_set.now)),
+        unusable=tuple(_find_unusable(working_set).items()),
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,
-        confined=tuple(confined(working_set, rests)),
+        confined=tuple(find_confined_resources(working_set, rests)),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, doubted).items()) if doubted and working_set.fencing_enabled else (),
-        turns=tuple(turns_in(cib)),
+        turns=tuple(find_rolling_markers(cib)),
     )
     board = replace(board, risks=tuple(find_refused_replicas(working_set, board.failures)))
     if board.unseen:
         resources = tuple(replace(r, unseen=True) if r.idle and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
-    return with_beside(
-        with_given_up(with_unmonitored(board, working_set), working_set), cib, beside, working_set.now.epoch()
+    return with_daemon_state(
+        with_failed_instances(with_unmonitored(board, working_set), working_set), cib, beside, working_set.now.epoch()
     )
 
 
@@ -209,28 +216,28 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
     return bool(failed) and any(leaf.fence_device and base_name(leaf.id) in failed for leaf in leaves)
 
 
-def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -> Board:
+def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, now: float) -> Board:
     """Return the board with the daemons' state added. A lease report implies that the queried node runs hashell."""
     version = CibQuery(cib).options().get("dc-version")
-    foreign = version is not None and OUR_MARK not in version
+    foreign = version is not None and HASHELL_MARKER not in version
     fencing = add_reasons(cib, beside.fencing)
     return replace(
         board,
         fencing=fencing,
-        fenced=explaining(fencing, board.nodes, cib, now),
+        fenced=find_relevant_fencing(fencing, board.nodes, cib, now),
         waits=beside.waits,
         voters=tuple(beside.voters.items()),
         shut_out=beside.shut_out,
         membership=beside.membership,
         lists=beside.lists,
         storage=tuple(beside.storage),
-        lease=_missed(cib, beside.lease),
-        kept=held_feature_set(cib) if beside.lease is not None else "",
+        lease=_find_missing_lease(cib, beside.lease),
+        kept=pinned_feature_set(cib) if beside.lease is not None else "",
         foreign_dc=foreign and bool(board.dc) and beside.lease is not None,
     )
 
 
-def _missed(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
+def _find_missing_lease(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
     """Return the lease state if the node is blocked or lacks an explicitly configured lease, otherwise None."""
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
@@ -255,8 +262,8 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
     kind = "guest" if node.is_guest() else "remote" if node.is_pacemaker_remote() else "member"
     connection = node.remote
     launcher = connection.launcher if connection is not None else None
-    host, since = connecting(working_set, node)
-    ill, cure = health_of(working_set, node) if takes_nothing(working_set, node) else ("", "")
+    host, since = find_connection_attempt(working_set, node)
+    ill, cure = describe_health(working_set, node) if is_banned_by_health(working_set, node) else ("", "")
     return NodeView(
         node.name,
         node.id,
@@ -276,7 +283,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         maintenance=node.maintenance,
         ill=ill,
         cure=cure,
-        puts_down=put_down_on(working_set.cib, node.name) if node.pending else (),
+        puts_down=find_stops_delaying_join(working_set.cib, node.name) if node.pending else (),
     )
 
 
@@ -290,7 +297,7 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
             yield from _resource(child, depth + 1, idle)
 
 
-def _ends(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
+def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
     """Return, by id, when each deliberately stopped resource or its parent last stopped, or an `unled` clone was
     demoted.
 
@@ -318,7 +325,7 @@ def _ends(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dic
     return found
 
 
-def _unusable(ws: WorkingSet) -> dict[str, str]:
+def _find_unusable(ws: WorkingSet) -> dict[str, str]:
     """Return the probe result of each primitive that should run but whose agent rejects every online node."""
     nodes = [node.name for node in ws.nodes if node.online and not node.is_pacemaker_remote()]
     found: dict[str, str] = {}
@@ -362,10 +369,10 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         failed=any(leaf.failed for leaf in leaves),
         blocked=any(leaf.blocked for leaf in leaves),
         orphan=rsc.removed,
-        pending=_pending(rsc),
+        pending=_describe_pending(rsc),
         lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if leaf.active_nodes),
         idle=idle,
-        unled=is_unled(rsc),
+        unled=lacks_promoted_instance(rsc),
         ticket=next(filter(None, map(missing_ticket, leaves)), ""),
     )
 
@@ -389,13 +396,13 @@ def _is_up(leaf: Resource) -> bool:
     return not is_lost(leaf) and leaf.orig_role > Role.STOPPED and leaf.pending_action != "start"
 
 
-def _pending(rsc: Resource) -> str:
+def _describe_pending(rsc: Resource) -> str:
     """Describe a pending operation that the role does not show, or return "". Ignore nodes the resource has left."""
     here = rsc.pending_node in rsc.active_nodes
     return f"{rsc.pending_action} pending" if rsc.pending_action and here and not pending_word(rsc) else ""
 
 
-def _held(cib: etree._Element, now: DateTime) -> Iterator[HeldView]:
+def _list_move_constraints(cib: etree._Element, now: DateTime) -> Iterator[MoveConstraintView]:
     """Yield the move and ban constraints that have not expired."""
     for constraint in cib.iterfind("configuration/constraints/rsc_location"):
         ident = constraint.get("id") or ""
@@ -410,4 +417,4 @@ def _held(cib: etree._Element, now: DateTime) -> Iterator[HeldView]:
                 parse_role(each.get("role")) == Role.PROMOTED for each in constraint.iter("rsc_location", "rule")
             )
             banned = ident.startswith("cli-ban-")
-            yield HeldView(ident, constraint.get("rsc") or "", node, banned, until, promoted)
+            yield MoveConstraintView(ident, constraint.get("rsc") or "", node, banned, until, promoted)

@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
 
-def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
+def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
     """Yield the resources that bans restrict to at most one available node, except the stopped ones in `rests`.
 
     Opt-in clusters are skipped, because there the positive scores decide.
     """
     if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
         return
-    up = [node.name for node in ws.nodes if _takes_services(node) and not node.is_guest()]
+    up = [node.name for node in ws.nodes if _can_run_resources(node) and not node.is_guest()]
     named = {rule.get("id", ""): each.get("id", "") for each in rules for rule in each.iter("rule")}
     for top in ws.resources:
         if top.id in rests or top.removed or not _is_service(top):
@@ -36,12 +36,12 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
             yield ConfinedView(top.id, tuple(places), tuple(dict.fromkeys(kept.values())), tuple(kept))
 
 
-def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
+def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
     """Yield the keys of fence devices that are stopped because none of their allowed nodes can run resources.
 
     Any resulting problem is reported for the device's target nodes instead.
     """
-    serving = {node.name for node in ws.nodes if _takes_services(node) and not node.is_pacemaker_remote()}
+    serving = {node.name for node in ws.nodes if _can_run_resources(node) and not node.is_pacemaker_remote()}
     for top in ws.resources if users else ():
         if _is_device(top) and not top.active_nodes:
             places = {name for leaf in top.leaves() for name in users.get(leaf.xml_id(), ())}
@@ -69,7 +69,7 @@ def _bans(top: Resource) -> dict[str, str]:
     return off
 
 
-def _takes_services(node: Node) -> bool:
+def _can_run_resources(node: Node) -> bool:
     here = node.online and not (node.unclean or node.pending or node.shutdown)
     return here and not (node.standby or node.fail_standby or node.maintenance)
 

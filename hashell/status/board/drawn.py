@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 _CONFIGURED = ("standby", "maintenance")
 
 
-def as_file(board: Board, cib: etree._Element) -> Board:
+def mark_config_only(board: Board, cib: etree._Element) -> Board:
     """Return the board marked as configuration-only if the CIB file has no node state."""
     if board.partial or cib.find("status/node_state") is not None:
         return board

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
+from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.ids import base_name
 from hashell.model.operation.evidence import read_output, read_reason
 from hashell.model.query.agents import read_agent
@@ -20,10 +20,10 @@ from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.views import FailureView
-from hashell.status.servicelog import log_of
+from hashell.status.servicelog import find_service_log
 
 # Operations within this many seconds of a failure count as its recovery.
-_ANSWER = 60
+_RECOVERY_SECONDS = 60
 
 
 def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
@@ -38,20 +38,20 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             resource=name or (entry.get("operation_key") or "").rsplit("_", 2)[0],
             node=node or entry.get("on_node") or "",
             operation=entry.get("operation") or "",
-            result=outcome_words(integer(entry.get("rc-code")), integer(entry.get("op-status"))),
-            reason=read_reason(entry) or unsaid_reason(entry),
+            result=describe_agent_result(integer(entry.get("rc-code")), integer(entry.get("op-status"))),
+            reason=read_reason(entry) or infer_exit_reason(entry),
             output=read_output(entry),
             when=integer(entry.get("last-rc-change")),
             count=_count(entry, attributes.get(node, {})),
             refused=Entry(entry).is_masked_probe(),
-            parameter=_blamed(params, reason),
-            log=log_of(read_agent(rsc.xml).spec, params) if rsc is not None else "",
-            over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _ANSWER
+            parameter=_find_blamed_parameter(params, reason),
+            log=find_service_log(read_agent(rsc.xml).spec, params) if rsc is not None else "",
+            over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
             and not _is_banned(ws, rsc, node),
         )
 
 
-def unsaid_reason(entry: etree._Element) -> str:
+def infer_exit_reason(entry: etree._Element) -> str:
     """Return a likely reason for a probe that exited with 1, a common mistake in new agents; otherwise ""."""
     is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)
@@ -76,7 +76,7 @@ def _is_banned(ws: WorkingSet, rsc: Resource | None, name: str) -> bool:
     return rsc is not None and node is not None and threshold_reached(ws, rsc, node) is not None
 
 
-def _blamed(params: Mapping[str, str], reason: str) -> str:
+def _find_blamed_parameter(params: Mapping[str, str], reason: str) -> str:
     """Return the parameter whose name or value (preferably both) appears in an exit reason, or ""."""
     words = set(re.findall(r"[\w./:-]+", reason))
     named = {name: (name in words) + (len(value) > 1 and value in words) for name, value in params.items()}

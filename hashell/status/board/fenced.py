@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.status.board.views import NodeView
 
 # Seconds for which a fencing event is shown even if the node has rejoined.
-LATELY = 600.0
+RECENT_FENCING_SECONDS = 600.0
 # Maximum seconds from a failure to its fencing, and maximum clock skew between nodes.
 _FOLLOWS, _SKEW = 900, 5
 
@@ -52,7 +52,7 @@ def _is_completed(event: FencingEvent) -> bool:
     return event.state == "success" and event.action != "on"
 
 
-def explaining(
+def find_relevant_fencing(
     fencing: Iterable[FencingEvent], nodes: Iterable[NodeView], cib: etree._Element, now: float
 ) -> tuple[FencingEvent, ...]:
     """Return the last fencing of each node that was fenced recently or has been offline since. `now` is in epoch
@@ -70,5 +70,6 @@ def explaining(
     return tuple(
         event
         for name, event in last.items()
-        if name in states and (name in forgotten if states[name] == "offline" else abs(now - event.when) < LATELY)
+        if name in states
+        and (name in forgotten if states[name] == "offline" else abs(now - event.when) < RECENT_FENCING_SECONDS)
     )

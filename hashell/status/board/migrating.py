@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.model.turns import Turn
+from hashell.model.turns import RollingMarker
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board
 
 
-def begun(board: Board, turn: Turn) -> Problem:
+def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
     """Return a problem explaining the standby node or unmanaged resources of a rolling migration or upgrade.
 
     It is severe only if the node driving the operation was lost. That node is expected to be offline during its own
@@ -26,7 +26,7 @@ def begun(board: Board, turn: Turn) -> Problem:
     return Problem(what + begun, turn.command, f"; {{}}{there} resumes it if it was interrupted", grave=False)
 
 
-def other_kinds(board: Board) -> Iterator[Problem]:
+def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
     """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
     if board.kept:
         what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"

@@ -10,17 +10,17 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
 from hashell.model.advice import commands_in
-from hashell.status.board.problem import Problem, some
-from hashell.status.board.problems import MAINTENANCE, STANDBY, nobody_to_fence
+from hashell.status.board.problem import Problem, abbreviate_names
+from hashell.status.board.problems import MAINTENANCE, STANDBY, report_no_fence_device
 from hashell.status.board.views import Board
 from hashell.status.board.waits import wait_notices
 
 # Above this number, stopped resources are combined into one notice.
-_SINGLE = 4
+_MAX_STOPPED_NOTICES = 4
 # Above this number, configuration warnings are combined into one notice.
 _WARNINGS = 2
 # A stop within this many seconds of a configuration change is attributed to that change.
-_AT_ONCE = 3
+_ATTRIBUTION_SECONDS = 3
 
 
 def notices_of(board: Board) -> list[Problem]:
@@ -30,37 +30,39 @@ def notices_of(board: Board) -> list[Problem]:
     found = [
         *wait_notices(board.waits),
         *_tickets(board),
-        *_stopped(board),
-        *_demoted(board),
+        *_stopped_notices(board),
+        *_demoted_notices(board),
         *_maintenance(board),
-        *_moving(board),
-        *_unmonitored(board),
-        *_confined(board),
+        *_move_notices(board),
+        *_unmonitored_notices(board),
+        *_confinement_notices(board),
     ]
-    found += [*_standby(board), *_putting_down(board), *_fenced(board)]
+    found += [*_standby(board), *_rejoin_notices(board), *_fencing_notices(board)]
     if board.drawn:
-        found = list(nobody_to_fence(board, "nothing would be started"))
-    found += _configured(board)
-    return signed([replace(notice, grave=False, notice=True) for notice in found], board)
+        found = list(report_no_fence_device(board, "nothing would be started"))
+    found += _configuration_notices(board)
+    return attribute_to_author([replace(notice, grave=False, notice=True) for notice in found], board)
 
 
-def signed(notices: Sequence[Problem], board: Board) -> list[Problem]:
+def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Problem]:
     """Return the notices, attributing those that began with the last configuration change to its author."""
     changed = board.changed_at
     return [
-        replace(one, by=board.changed_by) if not one.by and changed and 0 <= one.since - changed <= _AT_ONCE else one
+        replace(one, by=board.changed_by)
+        if not one.by and changed and 0 <= one.since - changed <= _ATTRIBUTION_SECONDS
+        else one
         for one in notices
     ]
 
 
-def in_one_list(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
+def merge_by_urgency(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
     """Merge problems and notices by urgency. A deliberately stopped resource ranks above a recovered failure."""
     return sorted(
         [*problems, *notices], key=lambda each: (not each.grave and not (each.notice and each.down), each.notice)
     )
 
 
-def count_of(problems: int, notices: int) -> str:
+def format_problem_count(problems: int, notices: int) -> str:
     """Format the counts as `2 problems, 1 notice`, or `no problems` if both are zero."""
     parts = [
         f"{count} {word}{'s' * (count != 1)}" for count, word in ((problems, "problem"), (notices, "notice")) if count
@@ -74,21 +76,21 @@ def _tickets(board: Board) -> Iterator[Problem]:
         waiting.setdefault(view.ticket, []).append(view.id)
     for ticket, names in waiting.items():
         rests = ticket in board.resting_tickets
-        what = f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: {_wait(names)} for it"
+        what = f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: {_describe_waiting(names)} for it"
         remedy = f"site ticket {'activate' if rests else 'grant'} {ticket}"
         yield Problem(what, remedy, "; {} changes that", "resource", names[0], down=True)
 
 
-def _stopped(board: Board) -> Iterator[Problem]:
+def _stopped_notices(board: Board) -> Iterator[Problem]:
     nodes = {node.name for node in board.nodes}
     # a connection resource is named after its node
     told = {lack.device for _, lack in board.unfenced if not lack.barred} | nodes
     down = board.highest(lambda each: bool(each.rests) and not each.nodes)
     stopped = [view for view in down if view.rests == view.id and view.id not in told]
-    if len(stopped) > _SINGLE:
+    if len(stopped) > _MAX_STOPPED_NOTICES:
         names = [view.id for view in stopped]
         yield Problem(
-            f"stopped on purpose: {some(names)}",
+            f"stopped on purpose: {abbreviate_names(names)}",
             f"resource start {names[0]}",
             "; {} starts the first",
             "resource",
@@ -98,18 +100,18 @@ def _stopped(board: Board) -> Iterator[Problem]:
         return
     for view in stopped:
         others = [each.id for each in down if each.rests == view.id and each is not view]
-        what = f"{view.id} is stopped on purpose" + (f", and {_wait(others)} for it" if others else "")
+        what = f"{view.id} is stopped on purpose" + (f", and {_describe_waiting(others)} for it" if others else "")
         yield Problem(
             what, f"resource start {view.id}", "; {} starts it", "resource", view.id, since=view.ended, down=True
         )
 
 
-def _demoted(board: Board) -> Iterator[Problem]:
+def _demoted_notices(board: Board) -> Iterator[Problem]:
     down = board.highest(lambda each: bool(each.rests) and not each.nodes)
     for view in board.resources:
         if view.demoted and view.nodes:
             others = [each.id for each in down if each.rests == view.id]
-            what = f"{view.id} is demoted on purpose" + (f", and {_wait(others)} for it" if others else "")
+            what = f"{view.id} is demoted on purpose" + (f", and {_describe_waiting(others)} for it" if others else "")
             advice = "; {} allows promotion again"
             yield Problem(what, f"resource promote {view.id}", advice, "resource", view.id, since=view.ended, down=True)
 
@@ -133,14 +135,14 @@ def _maintenance(board: Board) -> Iterator[Problem]:
             yield Problem(what, f"resource manage {view.id}", "; {} changes that", "resource", view.id)
 
 
-def _moving(board: Board) -> Iterator[Problem]:
+def _move_notices(board: Board) -> Iterator[Problem]:
     """Yield a notice for each move in progress. The client that requested it may still remove the constraint."""
     for held in filter(board.is_moving, board.held):
         what = f"{held.resource} is moving to {held.node} ({held.id})"
         yield Problem(what, f"resource clear {held.resource}", "; {} cancels the move", "constraint", held.id)
 
 
-def _unmonitored(board: Board) -> Iterator[Problem]:
+def _unmonitored_notices(board: Board) -> Iterator[Problem]:
     """Yield notices for unmonitored resources, separately for the promoted role, which needs its own monitor."""
     views = [each for each in board.resources if each.kind == "primitive" and each.unmonitored and not each.maintenance]
     lacking = {view.id: view.unmonitored for view in views if view.role != "Promoted"}
@@ -148,12 +150,12 @@ def _unmonitored(board: Board) -> Iterator[Problem]:
     for found, where, role in ((lacking, "", ""), (promoted, " where promoted", ":Promoted")):
         if found:
             first = next(iter(found))
-            what = f"not monitored{where}, so failures go undetected: {some(list(found))}"
+            what = f"not monitored{where}, so failures go undetected: {abbreviate_names(list(found))}"
             remedy = f"configure monitor {first}{role} {found[first]}s"
             yield Problem(what, remedy, "; {} adds a monitor", "resource", first)
 
 
-def _confined(board: Board) -> Iterator[Problem]:
+def _confinement_notices(board: Board) -> Iterator[Problem]:
     up = {view.id for view in board.resources if view.nodes}
     for one in board.confined:
         if one.places and one.resource in up:
@@ -166,33 +168,38 @@ def _standby(board: Board) -> Iterator[Problem]:
     for node in board.nodes:
         if node.standby and node.name not in having:
             here = [] if node.lost else board.on(node.name)  # unknown for a lost node
-            state = f", but still has {some(here)}" if here else "" if node.lost else ": it runs nothing"
-            failed = board.put_in_standby(node.name)
+            state = f", but still has {abbreviate_names(here)}" if here else "" if node.lost else ": it runs nothing"
+            failed = board.find_standby_cause(node.name)
             after = f" after a failure of {failed}" if failed else ""
             what = f"{node.name} is in standby{after}{state}, and is unavailable for failover"
             remedy = f"resource cleanup {failed}" if failed else f"node online {node.name}"
             yield Problem(what, remedy, "; {} ends that", "node", node.name, node.name, state=STANDBY)
 
 
-def joining(node: str, puts_down: Sequence[str]) -> str:
+def describe_pending_node(node: str, puts_down: Sequence[str]) -> str:
     """Explain why a node is pending."""
     if not puts_down:
         return f"{node} is still joining the cluster"
     return (
         f"{node} was isolated and will rejoin after stopping the resources that its expired lease blocks: "
-        f"{some(puts_down)}"
+        f"{abbreviate_names(puts_down)}"
     )
 
 
-def _putting_down(board: Board) -> Iterator[Problem]:
+def _rejoin_notices(board: Board) -> Iterator[Problem]:
     for node in (each for each in board.nodes if each.puts_down):
         name = node.name
         yield Problem(
-            joining(name, node.puts_down), f"history failover {name}", "; {} shows details", "node", name, name
+            describe_pending_node(name, node.puts_down),
+            f"history failover {name}",
+            "; {} shows details",
+            "node",
+            name,
+            name,
         )
 
 
-def _fenced(board: Board) -> Iterator[Problem]:
+def _fencing_notices(board: Board) -> Iterator[Problem]:
     """Yield a notice for each recently fenced node that has rejoined, because the cause may recur."""
     back = {node.name for node in board.nodes if node.state != "offline"}
     for event in board.fenced:
@@ -203,11 +210,11 @@ def _fenced(board: Board) -> Iterator[Problem]:
             yield Problem(what, f"why {node}", "; {} shows details", "node", node, node, event.when, by=by)
 
 
-def _configured(board: Board) -> Iterator[Problem]:
+def _configuration_notices(board: Board) -> Iterator[Problem]:
     """Yield notices for the board's configuration warnings."""
     names = list(dict.fromkeys(name for name, _, _ in board.warnings))
     if len(board.warnings) > _WARNINGS:
-        what = f"the configuration of {some(names)} may cause failures"
+        what = f"the configuration of {abbreviate_names(names)} may cause failures"
         yield Problem(what, "configure verify", "; {} shows details")
         return
     resources = {view.id for view in board.resources}
@@ -220,5 +227,5 @@ def _configured(board: Board) -> Iterator[Problem]:
         )
 
 
-def _wait(names: Sequence[str]) -> str:
-    return f"{some(names)} wait{'s' * (len(names) == 1)}"
+def _describe_waiting(names: Sequence[str]) -> str:
+    return f"{abbreviate_names(names)} wait{'s' * (len(names) == 1)}"

@@ -20,7 +20,7 @@ def is_partial(cib: etree._Element) -> bool:
     return not _ALWAYS & set(cib.attrib)
 
 
-def veiled(view: ResourceView) -> ResourceView:
+def mark_hidden(view: ResourceView) -> ResourceView:
     """Mark an apparent orphan as hidden by ACLs. Without its configuration, its role and parent are unknown."""
     if not view.orphan:
         return view

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from hashell.lightclass import dataclass
-from hashell.model.advice import advised
-from hashell.status.times import clock
+from hashell.model.advice import translate_commands
+from hashell.status.times import format_clock
 
 
 @dataclass(frozen=True)
@@ -44,18 +44,22 @@ class Problem:
     @property
     def text(self) -> str:
         """The full message, with the remedy as a shell command."""
-        return self.worded(lambda command: f"`{command}`")
+        return self.render_message(lambda command: f"`{command}`")
 
-    def worded(self, called: Callable[[str], str]) -> str:
+    def render_message(self, called: Callable[[str], str]) -> str:
         """Return the full message, using `called` to render each command for the front end."""
-        return self.what + advised(self.advice.replace("{}", f"`{self.remedy}`"), called)
+        return self.what + translate_commands(self.advice.replace("{}", f"`{self.remedy}`"), called)
 
     def time(self, now: float) -> str:
         """Format the known times and author, such as `since 12:30:00, last at 12:40:00, by anna`."""
-        times = [f"{word} {clock(when, now)}" for word, when in (("since", self.since), ("last at", self.last)) if when]
+        times = [
+            f"{word} {format_clock(when, now)}"
+            for word, when in (("since", self.since), ("last at", self.last))
+            if when
+        ]
         return ", ".join([*times, *([f"by {self.by}"] if self.by else [])])
 
 
-def some(names: Sequence[str]) -> str:
+def abbreviate_names(names: Sequence[str]) -> str:
     """Join the first four names and append the number of remaining ones."""
     return " ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")

@@ -9,26 +9,38 @@ from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
 from hashell.status.board.absences import explain_absences
-from hashell.status.board.cures import CLEANUP, alike, cure, often, times
-from hashell.status.board.migrating import begun, other_kinds
-from hashell.status.board.problem import Problem, some
+from hashell.status.board.cures import (
+    CLEANUP,
+    advise_on_failure,
+    describe_frequency,
+    failure_times,
+    group_failure_problems,
+)
+from hashell.status.board.migrating import describe_rolling_step, find_mixed_cluster_problems
+from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.board.storage import list_storage_problems
-from hashell.status.board.unfenced import RING, no_fencing, to_be_fenced, told_with_nodes, without_device
+from hashell.status.board.unfenced import (
+    RING,
+    devices_reported_with_nodes,
+    report_fencing_disabled,
+    report_pending_fencing,
+    report_unfenceable_nodes,
+)
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.board.waits import wait_problems
-from hashell.status.ring.advice import IN_VAIN
+from hashell.status.ring.advice import CANNOT_JOIN
 
 # Maximum number of names listed; the rest are counted.
 _NAMES = 12
 _WHY = "; {} shows the reason"
 _HANGS = "; it will be restarted automatically, and if that does not help, {} resets the node"
 # Constant membership changes make even a healthy DC unresponsive, so fencing it is the last resort.
-_UNHEARD = (
+_UNRESPONSIVE_DC_ADVICE = (
     "; it will be restarted automatically. If that does not help, use {{}} to find a node whose differing "
     "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
 )
 _BACK = ": {} brings it back"
-_AGAIN = "; it is reconnected automatically once its host is up, and {} retries now"
+_RECONNECT_ADVICE = "; it is reconnected automatically once its host is up, and {} retries now"
 # States shared by problems, notices and events, in addition to node states.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
@@ -43,22 +55,28 @@ def problems_of(board: Board) -> list[Problem]:
         return [Problem(what, "help Security", "; {} explains access control", grave=False)]
     if board.drawn:
         return []
-    broken = list(_broken(board))
-    found = [*_doubled(board), *_causes(board), *_down(board), *_silent(board), *_unusable(board)]
+    broken = list(_failed_resource_problems(board))
+    found = [
+        *_multiple_active_problems(board),
+        *_root_causes(board),
+        *_not_running_problems(board),
+        *_unresponsive_daemon_problems(board),
+        *_unusable_resource_problems(board),
+    ]
     found += [problem for problem in broken if not problem.node]
     found += wait_problems(board.waits)
-    found += without_device(board)
+    found += report_unfenceable_nodes(board)
     found += [problem for problem in broken if problem.node]
     # Guest nodes are reported through their resource, and a rolling operation restarts its own node.
-    half = list(_half(board))
+    half = list(_incomplete_membership_problems(board))
     having = {*(turn.node for turn in board.turns), *(problem.node for problem in half)}
     found += [
-        _offline(board, node)
+        _offline_problem(board, node)
         for node in board.nodes
         if node.state == "offline" and node.kind != "guest" and node.name not in having
     ]
-    found += [*half, *map(_ill, (node for node in board.nodes if node.ill and node.state == "online"))]
-    found += _remembered(board)
+    found += [*half, *map(_unhealthy_problem, (node for node in board.nodes if node.ill and node.state == "online"))]
+    found += _past_failure_problems(board)
     found += list_storage_problems(board)
     found += [
         Problem(
@@ -73,32 +91,32 @@ def problems_of(board: Board) -> list[Problem]:
         if not board.is_moving(held)
     ]
     if not board.stonith_enabled:
-        found.append(no_fencing(board))
+        found.append(report_fencing_disabled(board))
     elif board.unguarded and not any(is_fence_agent(resource.agent) for resource in board.resources):
         what = (
-            f"no watchdog is active on {some(list(board.unguarded))}: "
+            f"no watchdog is active on {abbreviate_names(list(board.unguarded))}: "
             "if the node is lost, its resources cannot fail over"
         )
         found.append(Problem(what, "help Fencing", "; {} explains how to set it up", grave=False))
-    found += [*_missing_voters(board), *(begun(board, turn) for turn in board.turns)]
+    found += [*_missing_voters(board), *(describe_rolling_step(board, turn) for turn in board.turns)]
     found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
-    return sorted([*found, *_lease(board), *other_kinds(board)], key=lambda problem: not problem.grave)
+    return sorted([*found, *_lease(board), *find_mixed_cluster_problems(board)], key=lambda problem: not problem.grave)
 
 
-def _is_doubled(view: ResourceView) -> bool:
+def _is_multiply_active(view: ResourceView) -> bool:
     return view.kind == "primitive" and view.blocked and len(view.nodes) > 1
 
 
-def _doubled(board: Board) -> Iterator[Problem]:
+def _multiple_active_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each blocked resource that is active on several nodes, which risks data corruption."""
     for r in board.resources:
-        if _is_doubled(r):
-            what = f"{r.id} is active on {some(list(r.nodes))} at the same time, which may corrupt its data"
+        if _is_multiply_active(r):
+            what = f"{r.id} is active on {abbreviate_names(list(r.nodes))} at the same time, which may corrupt its data"
             advice = ": stop it manually on all but one node, then run {}"
             yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
 
 
-def _causes(board: Board) -> Iterator[Problem]:
+def _root_causes(board: Board) -> Iterator[Problem]:
     """Yield the root causes of most other problems: no quorum, no working DC, and pending or impossible fencing."""
     if not board.have_quorum:
         yield _without_quorum(board)
@@ -106,12 +124,14 @@ def _causes(board: Board) -> Iterator[Problem]:
         yield Problem("no DC elected: no decisions are being made", "corosync status", RING, state=NO_DC)
     for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
         what = f"the DC {board.dc} is not responding: no resources are started or recovered"
-        yield Problem(what, "corosync diff", _UNHEARD.format(board.dc), "node", board.dc, board.dc, since)
-    yield from to_be_fenced(board)
-    yield from nobody_to_fence(board, "nothing is started or moved")
+        yield Problem(
+            what, "corosync diff", _UNRESPONSIVE_DC_ADVICE.format(board.dc), "node", board.dc, board.dc, since
+        )
+    yield from report_pending_fencing(board)
+    yield from report_no_fence_device(board, "nothing is started or moved")
 
 
-def nobody_to_fence(board: Board, meaning: str) -> Iterator[Problem]:
+def report_no_fence_device(board: Board, meaning: str) -> Iterator[Problem]:
     """Yield a problem if fencing is enabled without any fence device. `meaning` describes the consequence."""
     if board.no_device and board.resources:
         what = f"fencing is enabled but no fence device is configured: {meaning}"
@@ -128,32 +148,34 @@ def _without_quorum(board: Board) -> Problem:
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
-        what = f"this partition has no quorum{here}; {some(board.unseen)} may be running resources: check there first"
+        what = f"this partition has no quorum{here}; {abbreviate_names(board.unseen)} may be running resources: check there first"
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
         alone = "" if board.unseen else ", and `help Quorum` explains how to continue without it"
-        return Problem(what, away.way_back(), "; {} restores a vote" + alone, state=NO_QUORUM)
+        return Problem(what, away.start_command(), "; {} restores a vote" + alone, state=NO_QUORUM)
     if board.unseen:
         start = f", and `cluster start {board.unseen[0]}` starts that node if it is stopped"
         return Problem(what, "corosync status", RING + start, state=NO_QUORUM)
     return Problem(what, "corosync status quorum", "; {} shows the votes", state=NO_QUORUM)
 
 
-def _down(board: Board) -> Iterator[Problem]:
+def _not_running_problems(board: Board) -> Iterator[Problem]:
     """Yield problems for resources that should run but do not, grouping those that are only waiting."""
     if board.stop_all:
         remedy = "configure property stop-all-resources=false"
         yield Problem("stop-all-resources keeps all resources stopped", remedy, "; {} lets them run", down=True)
     waiting: list[str] = []
     confined = {one.resource: one for one in board.confined}
-    for name in _idle(board):
+    for name in _find_inactive(board):
         kept = confined.get(name)
         if kept is not None and not kept.places and board.have_quorum:
             what = f"{name} is not running: {kept.text()}"
             yield Problem(what, kept.remedy(), "; {} changes that", "resource", name, down=True)
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
-        failures = list(alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
+        failures = (
+            list(group_failure_problems(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
+        )
         if not failures:
             waiting.append(name)
         for failed in failures:
@@ -173,7 +195,7 @@ def _down(board: Board) -> Iterator[Problem]:
             yield Problem(f"{r.id} is not promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
 
 
-def _silent(board: Board) -> Iterator[Problem]:
+def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each unresponsive daemon. If it is the executor, the node's resource states may be stale."""
     for node, daemon, since in board.silent:
         if (node, daemon) == (board.dc, CONTROLLER):
@@ -183,32 +205,32 @@ def _silent(board: Board) -> Iterator[Problem]:
         yield Problem(what, f"node fence {node}", _HANGS, "node", node, node, since)
 
 
-def _idle(board: Board) -> list[str]:
+def _find_inactive(board: Board) -> list[str]:
     """Return the outermost resources that should run but are inactive, unless reported elsewhere or about to start."""
-    told = {name for name, _ in board.unusable} | _unreachable(board) | told_with_nodes(board)
+    told = {name for name, _ in board.unusable} | _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
     down = board.highest(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
 
 
-def _unreachable(board: Board) -> set[str]:
+def _find_unreachable_remotes(board: Board) -> set[str]:
     """Return the names of offline or unclean remote nodes, which are also the ids of their connection resources."""
     return {node.name for node in board.nodes if node.kind == "remote" and node.state in ("offline", "UNCLEAN")}
 
 
-def _offline(board: Board, node: NodeView) -> Problem:
+def _offline_problem(board: Board, node: NodeView) -> Problem:
     name = node.name
     if name in board.shut_out:
-        return _shut_out(name)
+        return _cannot_join_problem(name)
     if node.connecting:
         what = f"{name} is offline: {node.connecting} is trying to connect to it"
         return Problem(what, f"why {name}", " ({} shows details)", "node", name, name, node.since)
     left = [r.id for r in board.resources if r.kind == "primitive" and r.lost and name in r.nodes]
-    what = f"{name} is offline" + (f", and the state of {some(left)} is unknown" if left else "")
-    advice, since = _BACK if node.can_start else _AGAIN, 0
+    what = f"{name} is offline" + (f", and the state of {abbreviate_names(left)} is unknown" if left else "")
+    advice, since = _BACK if node.can_start else _RECONNECT_ADVICE, 0
     for event in (each for each in board.fenced if each.target == name):
         what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done} and is offline", event.when
-        advice = f"; `why {name}` shows details, and {{}} brings it back" if node.can_start else _AGAIN
-    return Problem(what, node.way_back(), advice, "node", name, name, since)
+        advice = f"; `why {name}` shows details, and {{}} brings it back" if node.can_start else _RECONNECT_ADVICE
+    return Problem(what, node.start_command(), advice, "node", name, name, since)
 
 
 def _missing_voters(board: Board) -> Iterator[Problem]:
@@ -222,19 +244,19 @@ def _missing_voters(board: Board) -> Iterator[Problem]:
     for name in (name for name, here in board.voters if not here):
         remedy = f"cluster start {'--all' if board.unseen else name}"
         off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
-        yield _shut_out(name) if name in board.shut_out else off
+        yield _cannot_join_problem(name) if name in board.shut_out else off
 
 
-def _shut_out(name: str) -> Problem:
-    return Problem(IN_VAIN.format(name), "corosync status", "; {} shows which link is down", "node", name, name)
+def _cannot_join_problem(name: str) -> Problem:
+    return Problem(CANNOT_JOIN.format(name), "corosync status", "; {} shows which link is down", "node", name, name)
 
 
-def _ill(node: NodeView) -> Problem:
+def _unhealthy_problem(node: NodeView) -> Problem:
     what = f"{node.name} is unhealthy and unavailable for failover ({node.ill})"
     return Problem(what, node.cure or f"why {node.name}", CLEANUP, "node", node.name, node.name, grave=False)
 
 
-def _half(board: Board) -> Iterator[Problem]:
+def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each node whose join or removal was interrupted."""
     members = [node for node in board.nodes if node.kind == "member"]
     if board.lists is None or not board.dc:
@@ -250,14 +272,14 @@ def _half(board: Board) -> Iterator[Problem]:
         yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, grave=False)
 
 
-def _broken(board: Board) -> Iterator[Problem]:
+def _failed_resource_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each blocked or currently failed resource."""
     broken: dict[tuple[bool, str], list[str]] = {}
-    away = _unreachable(board) | told_with_nodes(board)
+    away = _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
     for r in board.resources:
         if r.id in away and not r.blocked:
             continue  # reported with the node
-        if r.kind == "primitive" and (r.failed or r.blocked) and not _is_doubled(r):
+        if r.kind == "primitive" and (r.failed or r.blocked) and not _is_multiply_active(r):
             broken.setdefault((r.blocked, r.id), []).extend(r.nodes)
     for (blocked, name), nodes in sorted(broken.items(), key=lambda item: not item[0][0]):
         failures = [f for f in board.failures if base_name(f.resource) == base_name(name)]
@@ -265,13 +287,13 @@ def _broken(board: Board) -> Iterator[Problem]:
         why, since, last = "", 0, 0
         if failure is not None:
             said = f", {failure.reason}" if failure.reason else ""
-            why = f" ({failure.operation}{often([failure])}: {failure.result}{said})"
-            since, last = times([failure])
+            why = f" ({failure.operation}{describe_frequency([failure])}: {failure.result}{said})"
+            since, last = failure_times([failure])
         where = f" on {' '.join(nodes)}" if nodes else ""
         yield Problem(
             f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}",
             f"resource cleanup {base_name(name)}",
-            cure(failure),
+            advise_on_failure(failure),
             "resource",
             name,
             nodes[0] if nodes else "",
@@ -280,32 +302,32 @@ def _broken(board: Board) -> Iterator[Problem]:
         )
 
 
-def _unusable(board: Board) -> Iterator[Problem]:
+def _unusable_resource_problems(board: Board) -> Iterator[Problem]:
     said = {base_name(f.resource): f for f in reversed(board.failures) if f.refused and f.reason}
     for name, refusal in board.unusable:
         what = f"resource {name} cannot run on any node: {refusal}"
         if known := said.get(base_name(name)):
             remedy = f"resource cleanup {base_name(name)}"
-            yield Problem(f"{what}: {known.reason}", remedy, cure(known), "resource", name)
+            yield Problem(f"{what}: {known.reason}", remedy, advise_on_failure(known), "resource", name)
         else:
             yield Problem(what, f"why {name}", " ({} shows details)", "resource", name)
 
 
-def _remembered(board: Board) -> Iterator[Problem]:
+def _past_failure_problems(board: Board) -> Iterator[Problem]:
     """Yield problems for failures that the cluster has recovered from but that have not been cleaned up."""
     told = {base_name(r.id) for r in board.resources if r.failed or r.blocked} | {
         base_name(name) for name, _ in board.unusable
     }
-    told |= {base_name(name) for name in _idle(board)} | told_with_nodes(board)
+    told |= {base_name(name) for name in _find_inactive(board)} | devices_reported_with_nodes(board)
     names = {base_name(f.resource) for f in board.failures} - told
-    again = {name: _recovered(board, name) for name in names}
+    again = {name: _describe_recovery(board, name) for name in names}
     # If the resource is running again, its parameters need no correction.
     failures = (replace(f, parameter="") if again.get(base_name(f.resource)) else f for f in board.failures)
-    for problem in alike(replace(board, failures=tuple(failures)), names):
+    for problem in group_failure_problems(replace(board, failures=tuple(failures)), names):
         yield replace(problem, what=problem.what + again[problem.subject])
 
 
-def _recovered(board: Board, name: str) -> str:
+def _describe_recovery(board: Board, name: str) -> str:
     """Return a clause stating that a failed resource is running again, or where it now runs; otherwise ""."""
     failed = {f.node for f in board.failures if base_name(f.resource) == name and not f.refused}
     up = [

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _PROMOTED = ("promoted", "master")
 
 
-def demoted(ws: WorkingSet) -> list[Resource]:
+def find_demoted_clones(ws: WorkingSet) -> list[Resource]:
     """Return the promotable clones that have target-role Unpromoted and no promoted instance."""
     found = []
     for top in ws.resources:
@@ -28,7 +28,7 @@ def demoted(ws: WorkingSet) -> list[Resource]:
     return found
 
 
-def resting(ws: WorkingSet) -> dict[str, str]:
+def find_disabled_resources(ws: WorkingSet) -> dict[str, str]:
     """Map the key of each deliberately inactive resource to the stopped or demoted resource responsible, possibly
     itself.
     """
@@ -38,13 +38,13 @@ def resting(ws: WorkingSet) -> dict[str, str]:
             if parse_role(rsc.meta.get("target-role")) == Role.STOPPED:
                 for part in rsc.walk():
                     found.setdefault(part.id, rsc.display_id())
-    unled = {top.id for top in demoted(ws)}
-    for needing, needed in _of_constraints(ws, of_primary=True) if unled else ():
+    unled = {top.id for top in find_demoted_clones(ws)}
+    for needing, needed in _constraint_dependencies(ws, of_primary=True) if unled else ():
         for part in needing.walk() if needed.top().id in unled else ():
             found.setdefault(part.id, needed.top().display_id())
     if not found:
         return {}
-    needs = list(needs_of(ws))
+    needs = list(list_dependencies(ws))
     before = 0
     while before != len(found):  # propagate to dependent resources
         before = len(found)
@@ -56,13 +56,13 @@ def resting(ws: WorkingSet) -> dict[str, str]:
     return found
 
 
-def needs_of(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
+def list_dependencies(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
     """Yield a (dependent, dependency) pair for each mandatory dependency from groups and constraints."""
-    yield from _of_groups(ws)
-    yield from _of_constraints(ws)
+    yield from _group_dependencies(ws)
+    yield from _constraint_dependencies(ws)
 
 
-def _of_groups(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
+def _group_dependencies(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
     """Yield each member of an ordered or colocated group with its predecessor."""
     for top in ws.resources:
         for rsc in top.walk():
@@ -70,7 +70,7 @@ def _of_groups(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
                 yield from zip(rsc.children[1:], rsc.children)
 
 
-def _of_constraints(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tuple[Resource, Resource]]:
+def _constraint_dependencies(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tuple[Resource, Resource]]:
     """Yield (dependent, dependency) for mandatory colocations and orderings, except those that only restrict promotion.
 
     With `of_primary`, yield only dependencies on a promoted role.
@@ -83,12 +83,12 @@ def _of_constraints(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tup
         named_role = (element.get("with-rsc-role") or element.get("first-action") or "").lower()
         if of_primary and named_role not in (*_PROMOTED, "promote"):
             continue
-        pair = _needed(element) if not len(element) else None
+        pair = _parse_dependency(element) if not len(element) else None
         if pair is not None and pair[0] in named and pair[1] in named:
             yield named[pair[0]], named[pair[1]]
 
 
-def _needed(element: etree._Element) -> tuple[str, str] | None:
+def _parse_dependency(element: etree._Element) -> tuple[str, str] | None:
     """Return the (dependent, dependency) ids of a constraint, or None if it is not mandatory for starting."""
     if element.tag == "rsc_colocation":
         own = (element.get("rsc-role") or "").lower() in _PROMOTED

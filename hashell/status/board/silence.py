@@ -15,7 +15,7 @@ ANSWER_SECONDS = 5.0
 AGAIN_SECONDS = 1.0
 
 
-def with_silent(board: Board, node: str | None, since: int = 0) -> Board:
+def with_hung_controller(board: Board, node: str | None, since: int = 0) -> Board:
     """Return the board with an unresponsive controller added. `node` is the result of `Cluster.silent_controller`.
 
     `since` is in epoch seconds, or 0 if unknown. If the DC hangs, no resource is shown as about to start.

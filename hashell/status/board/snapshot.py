@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import dataclass, field
-from hashell.status.board.beside import of_ring
-from hashell.status.board.build import board_of, read_whole
+from hashell.status.board.beside import daemon_state_from_ring
+from hashell.status.board.build import board_of, read_full_status
 from hashell.status.board.views import Board
 from hashell.status.listing.attributes import expected_value, shown_attributes
 
@@ -68,8 +68,8 @@ def snapshot_of(
 ) -> Snapshot:
     """Build a snapshot from a CIB at `when` (epoch seconds, by default the current time)."""
     moment = time.time() if when is None else when
-    ws = read_whole(cib, moment)
-    board = board_of(ws, cib, of_ring(fencing, ring, lease))
+    ws = read_full_status(cib, moment)
+    board = board_of(ws, cib, daemon_state_from_ring(fencing, ring, lease))
     return Snapshot(board, cib, moment, title, ring, tuple(_attributes(ws)), tuple(_tickets(ws)))
 
 

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.dates import from_epoch
 from hashell.model.ids import base_name
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.unpack.resources.resource import is_disabled
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.board.failures import latest_operations
-from hashell.status.board.resting import needs_of
+from hashell.status.board.resting import list_dependencies
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
@@ -35,19 +35,19 @@ if TYPE_CHECKING:
 # Seconds after the last cluster activity during which a start is still expected.
 GRACE = 15.0
 # With more resources, running the scheduler costs more than a premature problem report does.
-_MOST = 300
+_MAX_RESOURCES = 300
 # Pending non-recurring operations.
 _UNDER_WAY = "lrm_rsc_op[@interval='0'][@op-status='-1']"
 _PROBE = f"status//{_UNDER_WAY}[@operation='monitor']"
 
 
-def with_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
+def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
     """Return the board with inactive resources marked if the cluster is about to start or probe them.
 
     `forgotten` is when an operation history was last seen to be erased, which the CIB does not record. Both times are
     in epoch seconds.
     """
-    judged = list(_judged(board.resources, _plan(board, cib, now, forgotten), _failing(board)))
+    judged = list(_pending_actions(board.resources, _plan(board, cib, now, forgotten), _find_failing(board)))
     if all(view.coming == coming for view, coming in judged):
         return board
     resources = tuple(view if view.coming == coming else replace(view, coming=coming) for view, coming in judged)
@@ -57,36 +57,36 @@ def with_starts(board: Board, cib: etree._Element, now: float, forgotten: float 
 def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> dict[str, set[str]]:
     """Return the keys of the resources that the cluster can be expected to start, promote or probe, by action."""
     plan: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
-    waits = any(view.idle or view.unled for view in board.resources) and len(board.resources) <= _MOST
+    waits = any(view.idle or view.unled for view in board.resources) and len(board.resources) <= _MAX_RESOURCES
     if not waits or not board.dc:
         return plan
-    busy = _busy(cib, now) - _failing(board)  # a resource that keeps failing is always busy
+    busy = _find_busy(cib, now) - _find_failing(board)  # a resource that keeps failing is always busy
     happened = (forgotten, board.changed_at, *(event.when for event in board.fencing))
     recent = bool(busy) or any(abs(now - when) <= GRACE for when in happened)
     if recent or cib.find(_PROBE) is not None:
-        planned = _planned(cib, now, busy)
-        plan |= planned if recent and _is_well(board) else {"monitor": planned["monitor"]}
+        planned = _predict_actions(cib, now, busy)
+        plan |= planned if recent and _can_make_progress(board) else {"monitor": planned["monitor"]}
     return plan
 
 
-def _is_well(board: Board) -> bool:
+def _can_make_progress(board: Board) -> bool:
     """Return whether the cluster has quorum and no unclean node, so that nothing postpones starts indefinitely."""
     return board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
 
 
-def _failing(board: Board) -> set[str]:
+def _find_failing(board: Board) -> set[str]:
     """Return the names of resources with a failure that could still be keeping them down."""
     return {base_name(failure.resource) for failure in board.failures if not failure.refused and not failure.over}
 
 
-def _busy(cib: etree._Element, now: float) -> set[str]:
+def _find_busy(cib: etree._Element, now: float) -> set[str]:
     """Return the names of resources with a pending or recently completed operation."""
     histories = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
     begun = {base_name(each.get("id", "")) for each in histories if each.find(_UNDER_WAY) is not None}
     return begun | {name for name, when in latest_operations(cib, looks=True).items() if abs(now - when) <= GRACE}
 
 
-def coming(board: Board) -> dict[str, list[str]]:
+def group_pending_starts(board: Board) -> dict[str, list[str]]:
     """Return the outermost resources with a pending or imminent action, grouped under "starting" and "being probed"."""
     found: dict[str, list[str]] = {}
     for view in board.highest(lambda each: bool(each.coming) or each.role == "Starting"):
@@ -94,7 +94,7 @@ def coming(board: Board) -> dict[str, list[str]]:
     return found
 
 
-def _judged(
+def _pending_actions(
     views: tuple[ResourceView, ...], planned: dict[str, set[str]], failing: set[str]
 ) -> Iterator[tuple[ResourceView, str]]:
     """Yield each resource with the scheduled action that will bring it up ("probe" or "start"), or ""."""
@@ -114,35 +114,35 @@ def _is_within(whole: ResourceView, part: ResourceView) -> bool:
     return part.depth > whole.depth
 
 
-def _planned(cib: etree._Element, now: float, busy: set[str]) -> dict[str, set[str]]:
+def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[str, set[str]]:
     """Return the resources due to be started, promoted or probed, by action, including parents and dependents."""
     question = copy.deepcopy(cib)
-    Questions().prepare(question, ())
+    SchedulerInputPreparer().prepare(question, ())
     upgrade(question)
     unbound = copy.deepcopy(question)
-    ws, planned = _scheduled(question, now)
+    ws, planned = _run_scheduler(question, now)
     for top in ws.resources:  # instances set their promotion scores only after starting
         begins = top.id in planned["start"] or any(leaf.xml_id() in busy for leaf in top.leaves())
         if top.promotable and begins and not _is_kept_down(top):
             planned["promote"].add(top.id)
-    needs = list(needs_of(ws))
+    needs = list(list_dependencies(ws))
     held = {needing.id for needing, needed in needs if _is_kept_down(needed)}
     needs = [(needing, needed) for needing, needed in needs if needing.id not in held]
     comes = planned["start"] | planned["promote"]
     if any(needed.id in comes and needing.id not in comes for needing, needed in needs):
         etree.strip_elements(unbound, "rsc_colocation", "rsc_order")
-        planned["start"] |= _waiting(needs, comes, _scheduled(unbound, now)[1]["start"])
+        planned["start"] |= _find_dependent_starts(needs, comes, _run_scheduler(unbound, now)[1]["start"])
     return planned
 
 
-def _scheduled(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:
+def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:
     """Run the scheduler and return its working set and the resources (with parents) it starts, promotes or probes."""
     planned: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     ws = schedule(question, now=from_epoch(int(now), time.localtime(now).tm_gmtoff)).working_set
     for action in ws.actions:
         wanted = action.task in planned and not action.interval_ms and action.runnable and not action.optional
         if wanted and action.rsc is not None:
-            planned[action.task] |= set(_above(action.rsc))
+            planned[action.task] |= set(_self_and_ancestors(action.rsc))
     return ws, planned
 
 
@@ -151,7 +151,7 @@ def _is_kept_down(rsc: Resource) -> bool:
     return all(map(is_disabled, rsc.leaves()))
 
 
-def _waiting(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[str]) -> set[str]:
+def _find_dependent_starts(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[str]) -> set[str]:
     """Return the resources that will start after `comes`. `able` are those that could start without dependencies."""
     found: set[str] = set()
     before = -1
@@ -159,11 +159,11 @@ def _waiting(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[
         before = len(found)
         for needing, needed in needs:
             if needed.id in comes | found:
-                found |= able & {*_above(needing), *(part.id for part in needing.walk())}
+                found |= able & {*_self_and_ancestors(needing), *(part.id for part in needing.walk())}
     return found
 
 
-def _above(rsc: Resource) -> Iterator[str]:
+def _self_and_ancestors(rsc: Resource) -> Iterator[str]:
     here: Resource | None = rsc
     while here is not None:
         yield here.id

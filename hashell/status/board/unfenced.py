@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencereach import HARM, Lack, by_reason
+from hashell.client.fencereach import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
-from hashell.status.board.cures import alike
-from hashell.status.board.problem import Problem, some
+from hashell.status.board.cures import group_failure_problems
+from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.board.views import Board
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"
@@ -17,7 +17,7 @@ RING = "; {} shows whether the nodes reach each other"
 STARTING = "no node has joined yet: the cluster is starting and will fence nodes that do not join in time"
 
 
-def no_fencing(board: Board) -> Problem:
+def report_fencing_disabled(board: Board) -> Problem:
     """Return the problem for disabled fencing.
 
     Enabling it is suggested only if a fence device exists, because otherwise no resource could start.
@@ -28,51 +28,55 @@ def no_fencing(board: Board) -> Problem:
     return Problem(what, "help Fencing", "; {} explains how to set it up", grave=False)
 
 
-def without_device(board: Board) -> Iterator[Problem]:
+def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
     """Yield problems for healthy nodes that could not be fenced if they were lost."""
     lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
-    well = {name: lack for name, lack in board.unfenced if name not in lost}  # `to_be_fenced` reports lost nodes
-    for lack, names in by_reason(well).items():
+    well = {
+        name: lack for name, lack in board.unfenced if name not in lost
+    }  # `report_pending_fencing` reports lost nodes
+    for lack, names in group_by_gap(well).items():
         device = lack.device
         if lack.cause:
             yield _describe_cause(lack, names)
         elif not device:
-            what = f"no fencing device covers {some(names)}: if the node is lost, its resources may never fail over"
+            what = f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never fail over"
             yield Problem(what, "help Fencing", "; {} explains how to set it up")
         elif lack.barred:
-            what = f"{some(names)} cannot be fenced, as {lack}: {HARM}"
+            what = f"{abbreviate_names(names)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}"
             yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
         else:
-            what = f"{lack}, and no other device can fence {some(names)}: {HARM}"
+            what = f"{lack}, and no other device can fence {abbreviate_names(names)}: {FENCING_GAP_EFFECT}"
             since = next((r.ended for r in board.resources if r.id == device), 0)
             yield Problem(
                 what, f"resource start {device}", "; {} re-enables the device", "resource", device, since=since
             )
-    yield from in_doubt(board)
+    yield from report_failed_devices(board)
 
 
-def _describe_cause(lack: Lack, nodes: list[str]) -> Problem:
+def _describe_cause(lack: FencingGap, nodes: list[str]) -> Problem:
     return Problem(
-        f"{some(nodes)} cannot be fenced, as {lack}: {HARM}", "help Fencing", "; {} explains how to set it up"
+        f"{abbreviate_names(nodes)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}",
+        "help Fencing",
+        "; {} explains how to set it up",
     )
 
 
-def in_doubt(board: Board) -> Iterator[Problem]:
+def report_failed_devices(board: Board) -> Iterator[Problem]:
     """Yield problems for healthy nodes whose fence devices have all failed. The fencer would still try them."""
     lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
     nodes: dict[tuple[str, str], list[str]] = {}
-    failures = _failed_fencers(board)
+    failures = _find_failed_devices(board)
     told = {failed for name, failed in failures.items() if name in lost}  # report each cause once
     for name, failed in failures.items():
         if failed not in told:
             nodes.setdefault(failed, []).append(name)
     for (device, why), names in nodes.items():
-        what = f"fencing of {some(names)} may fail, as {device} is not running ({why}); in that case, {HARM}"
+        what = f"fencing of {abbreviate_names(names)} may fail, as {device} is not running ({why}); in that case, {FENCING_GAP_EFFECT}"
         advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
         yield Problem(what, f"configure edit {device}", advice, "resource", device)
 
 
-def to_be_fenced(board: Board) -> Iterator[Problem]:
+def report_pending_fencing(board: Board) -> Iterator[Problem]:
     """Yield a problem for each node that is unclean or being fenced."""
     newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
     last = {event.target: event for event in reversed(newest_first)}
@@ -82,7 +86,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
     if nobody and board.have_quorum and not (board.dc or pending):
         yield Problem(STARTING, "corosync status", RING)
         faulty = {name: lack for name, lack in board.unfenced if lack.cause and name in unclean}
-        yield from (_describe_cause(lack, names) for lack, names in by_reason(faulty).items())
+        yield from (_describe_cause(lack, names) for lack, names in group_by_gap(faulty).items())
         return
     for name in dict.fromkeys((*unclean, *pending)):
         event, condition = pending.get(name), "if this persists, "
@@ -116,7 +120,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             what, remedy = f"it cannot be fenced, as {lack}", f"resource constraints {lack.device}"
             confirm = f"; or make sure that {name} is powered off, then run `node clearstate {name}`"
             advice = _WHERE + confirm * (name in unclean)
-        elif failed := _failed_fencers(board).get(name):
+        elif failed := _find_failed_devices(board).get(name):
             device, why = failed
             what += f", and its fence device {device} is not running ({why})"
             # A power failure also takes down the node's management controller.
@@ -129,7 +133,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
             remedy, advice = "maintenance off", "; {} ends that"
         yield Problem(
-            state + what + _waiting(board, name, lost=name in unclean) + _taken_over(board, name),
+            state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
             remedy,
             advice,
             "node",
@@ -139,46 +143,49 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
         )
 
 
-def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
+def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:
     """Map each node without a running fence device to a device that failed and a description of the failure."""
     found: dict[str, tuple[str, str]] = {}
     current = replace(board, failures=tuple(f for f in board.failures if not f.over))
     up = {r.id for r in board.resources if r.serves}
     for node, devices in board.fencers if board.have_quorum else ():
-        told = {device: "; ".join(problem.what for problem in alike(current, {device})) for device in devices}
+        told = {
+            device: "; ".join(problem.what for problem in group_failure_problems(current, {device}))
+            for device in devices
+        }
         failures = [(device, how) for device, how in told.items() if how]
         if failures and not up & {*devices}:
             found[node] = failures[0]
     return found
 
 
-def doubted_nodes(board: Board) -> set[str]:
+def nodes_with_failed_devices(board: Board) -> set[str]:
     """Return the nodes whose fence devices have all failed."""
-    return set(_failed_fencers(board))
+    return set(_find_failed_devices(board))
 
 
-def told_with_nodes(board: Board) -> set[str]:
+def devices_reported_with_nodes(board: Board) -> set[str]:
     """Return the failed fence devices that are already reported with their target nodes."""
-    return {device for device, _ in _failed_fencers(board).values()}
+    return {device for device, _ in _find_failed_devices(board).values()}
 
 
-def _waiting(board: Board, node: str, *, lost: bool) -> str:
+def _describe_waiting(board: Board, node: str, *, lost: bool) -> str:
     """Return a clause naming the resources that await a `lost` node's fencing, or still run on a live one."""
     alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
     held = [name for name in alone if name == base_name(name)]  # skip clone instances: the others are already running
     if not lost:
-        return f"; it still runs {some(held)}" if held else ""
-    said = f"; waiting: {some(held)}" if held else ""
+        return f"; it still runs {abbreviate_names(held)}" if held else ""
+    said = f"; waiting: {abbreviate_names(held)}" if held else ""
     promoted = [r for r in board.resources if r.role == "Promoted"]
     led = {r.id for r in promoted if node not in r.nodes}
     doubt = [r.id for r in promoted if r.id not in led]
-    return said + (f"; {some(doubt)} may still be promoted there" if doubt else "")
+    return said + (f"; {abbreviate_names(doubt)} may still be promoted there" if doubt else "")
 
 
-def _taken_over(board: Board, node: str) -> str:
+def _describe_recovered(board: Board, node: str) -> str:
     """Return a clause naming the node's resources that have already been recovered elsewhere."""
     places: dict[str, list[str]] = {}
     for r in board.resources:
         if r.kind == "primitive" and node in r.left:
             places.setdefault(" ".join(r.nodes), []).append(r.id)
-    return "".join(f"; already recovered on {place}: {some(names)}" for place, names in places.items())
+    return "".join(f"; already recovered on {place}: {abbreviate_names(names)}" for place, names in places.items())

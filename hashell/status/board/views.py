@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import dataclass, field
-from hashell.model.agentcodes import OcfCode, exit_words
-from hashell.model.turns import Turn
+from hashell.model.agentcodes import OcfCode, describe_exit_code
+from hashell.model.turns import RollingMarker
 from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
-    from hashell.client.fencereach import Lack
+    from hashell.client.fencereach import FencingGap
     from hashell.model.waits import Wait
     from hashell.stack.wire.cib.storagereport import StorageReport
     from hashell.status.board.problem import Problem
@@ -33,7 +33,7 @@ _UNDER_WAY = ("Starting", "Stopping", "Migrating", "Promoting", "Demoting")
 # Label for resources that another partition may be running.
 NOT_SEEN = "not seen from here"
 # The monitor result for a service that exited unexpectedly.
-_DEAD = exit_words(OcfCode.NOT_RUNNING)
+_DEAD = describe_exit_code(OcfCode.NOT_RUNNING)
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ class NodeView:
         """Whether a cluster command can bring the node online. A lost remote node needs its host to return first."""
         return self.kind != "remote" or self.left
 
-    def way_back(self) -> str:
+    def start_command(self) -> str:
         """Return the command that brings this offline node back, or "" for a guest node."""
         if self.kind == "guest":
             return ""
@@ -189,7 +189,7 @@ class FailureView:
 
 
 @dataclass(frozen=True)
-class HeldView:
+class MoveConstraintView:
     """An unexpired constraint created by `resource move` or `resource ban`."""
 
     id: str
@@ -239,7 +239,7 @@ class Board:
     maintenance: bool = False
     stonith_enabled: bool = True
     unguarded: tuple[str, ...] = ()  # nodes that lack the watchdog that the cluster relies on
-    unfenced: tuple[tuple[str, Lack], ...] = ()  # nodes that cannot be fenced, and why
+    unfenced: tuple[tuple[str, FencingGap], ...] = ()  # nodes that cannot be fenced, and why
     silent: tuple[tuple[str, str, int], ...] = ()  # (node, unresponsive daemon, since when)
     no_device: bool = False  # fencing is enabled, but there is neither a device nor a watchdog
     version: tuple[int, int, int] = (0, 0, 0)
@@ -250,7 +250,7 @@ class Board:
     failures: tuple[FailureView, ...] = ()
     fencing: tuple[FencingEvent, ...] = ()
     fenced: tuple[FencingEvent, ...] = ()  # the events that are recent or whose target is still offline
-    held: tuple[HeldView, ...] = ()
+    held: tuple[MoveConstraintView, ...] = ()
     unusable: tuple[tuple[str, str], ...] = ()  # resources that no node can run, with the probe result
     stop_all: bool = False  # stop-all-resources
     no_quorum: str = ""  # no-quorum-policy
@@ -264,7 +264,7 @@ class Board:
     risks: tuple[Problem, ...] = ()  #: missing replicas and, in the monitor, failed health checks
     storage: tuple[StorageReport, ...] = ()
     lists: NodeLists | None = None  # the queried node's configured and running node lists
-    turns: tuple[Turn, ...] = ()  # the current steps of a rolling migration or upgrade
+    turns: tuple[RollingMarker, ...] = ()  # the current steps of a rolling migration or upgrade
     lease: LeaseView | None = None  # of the queried node, if it is blocked or lacks a configured lease
     kept: str = ""  # the older feature set that hashell nodes are held at
     warnings: tuple[tuple[str, str, str], ...] = ()  # configuration warnings: object id, message and remedy
@@ -286,17 +286,17 @@ class Board:
 
     def served(self) -> tuple[int, int]:
         """Return the number of running, monitored resources and the total. A fully stopped clone counts as one."""
-        ends = self._ends()
+        ends = self._leaves()
         given_up = sum(r.given_up for r in self.resources)
         return sum(r.serves and not r.unwatched for r in ends), len(ends) + given_up
 
     def unwatched(self) -> int:
         """Return the number of resources that were last known to be running but are not monitored."""
-        return sum(r.serves and r.unwatched for r in self._ends())
+        return sum(r.serves and r.unwatched for r in self._leaves())
 
     def probed(self) -> int:
         """Return the number of resources whose state is unknown until their probes finish."""
-        return sum(r.coming == "probe" for r in self._ends())
+        return sum(r.coming == "probe" for r in self._leaves())
 
     @property
     def unseen(self) -> tuple[str, ...]:
@@ -309,9 +309,9 @@ class Board:
 
     def unknown(self) -> int:
         """Return the number of resources that may be running in another partition."""
-        return sum(r.unseen for r in self._ends())
+        return sum(r.unseen for r in self._leaves())
 
-    def _ends(self) -> list[ResourceView]:
+    def _leaves(self) -> list[ResourceView]:
         known = list(self.resources)
         return [r for r, after in zip(known, [*known[1:], None]) if after is None or after.depth <= r.depth]
 
@@ -334,7 +334,7 @@ class Board:
         """Return the primitives active on a node, including failed, blocked and stopping ones."""
         return list(dict.fromkeys(r.id for r in self.resources if r.kind == "primitive" and node in r.nodes))
 
-    def put_in_standby(self, name: str) -> str:
+    def find_standby_cause(self, name: str) -> str:
         """Return the resource whose failure keeps node `name` in standby until cleanup, or ""."""
         failed = any(node.name == name and node.fail_standby for node in self.nodes)
         return next((each.resource for each in self.failures if failed and each.node == name), "")
@@ -345,7 +345,7 @@ class Board:
         inside = itertools.takewhile(lambda view: view.depth > whole.depth, after)
         return {view.id.partition(":")[0] for view in (whole, *inside)}
 
-    def is_moving(self, held: HeldView) -> bool:
+    def is_moving(self, held: MoveConstraintView) -> bool:
         """Return whether the cluster is still carrying out the move that the constraint requests."""
         if held.banned:
             return False

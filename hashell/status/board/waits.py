@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hashell.model.waits import Expiry, Wait, WaitReason
-from hashell.status.board.problem import Problem, some
+from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
 
 
@@ -23,7 +23,7 @@ def wait_notices(waits: Iterable[Wait]) -> list[Problem]:
 def _to_problem(wait: Wait) -> Problem:
     text = describe_wait(wait)
     if wait.resources:
-        text = f"actions of {some(wait.resources)} are held back: {text}"
+        text = f"actions of {abbreviate_names(wait.resources)} are held back: {text}"
     elif wait.blocks_all:
         text = f"no new transition can start: {text}"
     if not wait.nodes:

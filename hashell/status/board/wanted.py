@@ -13,7 +13,7 @@ from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.views import Board, ResourceView
 
 
-def idle_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
+def find_inactive_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
     """Return the keys of resources and their parts that should run but are not active on any node.
 
     A clone or bundle counts only if none of its instances is active. `rests` holds the keys of deliberately stopped
@@ -27,29 +27,29 @@ def idle_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
 
 def _highest_idle(rsc: Resource, rests: Collection[str]) -> Iterator[Resource]:
     leaves = list(rsc.leaves())
-    if not any(_is_to_run(leaf) and leaf.id not in rests for leaf in leaves):
+    if not any(_should_run(leaf) and leaf.id not in rests for leaf in leaves):
         return
-    if not any(map(_is_begun, leaves)):
+    if not any(map(_is_active, leaves)):
         yield rsc
         return
     for child in rsc.children:
         instance = rsc.variant == Variant.CLONE or (rsc.variant == Variant.BUNDLE and child is not rsc.bundle.child)
-        if not instance or any(map(_is_begun, child.leaves())):
+        if not instance or any(map(_is_active, child.leaves())):
             yield from _highest_idle(child, rests)
 
 
-def _is_begun(leaf: Resource) -> bool:
+def _is_active(leaf: Resource) -> bool:
     return bool(leaf.active_nodes)
 
 
-def _is_to_run(leaf: Resource) -> bool:
+def _should_run(leaf: Resource) -> bool:
     """Return whether a primitive should run. Guest node connections are represented by their container resource."""
     if leaf.removed or (leaf.is_remote_connection and leaf.launcher is not None):
         return False
     return parse_role(leaf.meta.get("target-role")) != Role.STOPPED and not missing_ticket(leaf)
 
 
-def is_unled(rsc: Resource) -> bool:
+def lacks_promoted_instance(rsc: Resource) -> bool:
     """Return whether a running promotable clone should have a promoted instance but has none."""
     if not rsc.promotable or rsc.variant != Variant.CLONE or rsc.clone.promoted_max < 1 or is_disabled(rsc):
         return False
@@ -61,26 +61,32 @@ def is_unled(rsc: Resource) -> bool:
     return not any(missing_ticket(leaf, promoted=True) or is_disabled(leaf) for leaf in leaves)
 
 
-def with_given_up(board: Board, ws: WorkingSet) -> Board:
+def with_failed_instances(board: Board, ws: WorkingSet) -> Board:
     """Return the board with each clone showing how many instances it lacks because of migration-threshold."""
-    missing = {top.id: _given_up(ws, top) for top in ws.resources if top.variant == Variant.CLONE} if ws.failed else {}
+    missing = (
+        {top.id: _count_failed_instances(ws, top) for top in ws.resources if top.variant == Variant.CLONE}
+        if ws.failed
+        else {}
+    )
     if not any(missing.values()):
         return board
-    return replace(board, resources=tuple(_short_of(view, missing.get(view.key, 0)) for view in board.resources))
+    return replace(
+        board, resources=tuple(_with_missing_count(view, missing.get(view.key, 0)) for view in board.resources)
+    )
 
 
-def _short_of(view: ResourceView, count: int) -> ResourceView:
+def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
     word, _, runs = view.role.rpartition(" ")
     return (
         replace(view, given_up=count, role=f"{word} {runs}/{int(runs) + count}") if count and runs.isdigit() else view
     )
 
 
-def _given_up(ws: WorkingSet, rsc: Resource) -> int:
+def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
     """Return how many of a clone's primitives migration-threshold keeps off the available nodes."""
     if is_disabled(rsc):
         return 0
-    spares = [child for child in rsc.children if not any(map(_is_begun, child.leaves()))]
+    spares = [child for child in rsc.children if not any(map(_is_active, child.leaves()))]
     here = {node.name for leaf in rsc.leaves() for node in leaf.active_nodes}
     free = [node for node in ws.nodes if node.online and not node.standby and node.name not in here]
     parts = list(spares[0].leaves()) if spares and here else []

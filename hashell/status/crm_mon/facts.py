@@ -12,12 +12,12 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.status.board.advice import with_warnings
-from hashell.status.board.beside import Beside, ask_beside
+from hashell.status.board.beside import DaemonState, query_daemon_state
 from hashell.status.board.build import board_of, build_board, read_status
-from hashell.status.board.drawn import as_file
-from hashell.status.board.silence import with_silent
-from hashell.status.board.starting import with_starts
-from hashell.status.pace import Pace
+from hashell.status.board.drawn import mark_config_only
+from hashell.status.board.silence import with_hung_controller
+from hashell.status.board.starting import with_pending_starts
+from hashell.status.pace import FailureRateTracker
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -38,11 +38,11 @@ class Facts:
     display: Display
     now: int  #: epoch seconds
     request: str
-    beside: Beside = field(default_factory=Beside)
+    beside: DaemonState = field(default_factory=DaemonState)
     host: str = ""
     stale: str = ""  # why the state is out of date and where it came from; "" if current
     daemons: str = ""  #: state of pacemakerd, for live clusters: running, shutting_down …
-    pace: Pace | None = None  # failure rates, for live clusters
+    pace: FailureRateTracker | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
         """Build the board for problems and notices. Lost tickets count even if the listing, like crm_mon's, ignores
@@ -56,8 +56,8 @@ class Facts:
         board = with_warnings(board, self.cib)
         board = self.pace.told(board, self.now) if self.pace is not None else board
         if self.daemons:
-            return with_silent(with_starts(board, self.cib, self.now), self.beside.silent)
-        return board if self.stale else as_file(board, self.cib)
+            return with_hung_controller(with_pending_starts(board, self.cib, self.now), self.beside.silent)
+        return board if self.stale else mark_config_only(board, self.cib)
 
 
 async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
@@ -65,7 +65,7 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
 
     Raises HashellError if the CIB cannot be read or is invalid.
     """
-    beside, cib = await ask_beside(cluster)
+    beside, cib = await query_daemon_state(cluster)
     silent = beside.lease.silent if beside.lease is not None else ()
     facts = facts_of(cib, display, int(time.time()), request, silent)
     facts.beside = beside
@@ -73,12 +73,12 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
         import socket
 
         # An embedded node's name differs from the host name.
-        facts.pace = Pace(cluster.source)
+        facts.pace = FailureRateTracker(cluster.source)
         facts.daemons, facts.host = "running", cluster.source.settings.name or socket.gethostname()
     return facts
 
 
-def facts_then(known: LastKnown, display: Display, request: str) -> Facts:
+def last_known_facts(known: LastKnown, display: Display, request: str) -> Facts:
     """Return report input for the last known state of an unreachable cluster, marked as stale."""
     facts = facts_of(known.cib, display, known.when, request)
     facts.stale = known.words

@@ -32,9 +32,9 @@ from hashell.status.listing.resourcelist import write_resources
 def status_report(facts: Facts, form: str) -> str:
     """Render the status report. `form` is text, html, xml or json."""
     if form == "text":
-        return str(_written(facts, Outline()))
+        return str(_write_report(facts, Outline()))
     if form == "html":
-        return str(_written(facts, HtmlOutline()))
+        return str(_write_report(facts, HtmlOutline()))
     root = report_xml(facts)
     return pretty(root) if form == "xml" else json.dumps(report_json(root), indent=2, ensure_ascii=False) + "\n"
 
@@ -70,7 +70,7 @@ def list_of_resources(cib: etree._Element) -> str:
     return str(out).rstrip("\n")
 
 
-def _written(facts: Facts, out: Outline) -> Outline:
+def _write_report(facts: Facts, out: Outline) -> Outline:
     ws, display = facts.ws, facts.display
     if facts.stale:
         out.begin("STALE")

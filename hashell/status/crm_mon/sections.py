@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import cmp_to_key
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import exit_words
+from hashell.model.agentcodes import describe_exit_code
 from hashell.model.values import integer
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
-from hashell.status.listing.failures import failcount_text, node_histories, nodes_with_state, when
+from hashell.status.listing.failures import failcount_text, format_ctime, node_histories, nodes_with_state
 from hashell.status.listing.nodelist import node_title
 
 if TYPE_CHECKING:
@@ -73,11 +73,11 @@ def _operation(facts: Facts, entry: Entry) -> str:
         words.append(f'interval="{entry.interval}ms"')
     if facts.display.timing:
         if entry.last_change > 0 and xml.get("last-rc-change"):
-            words.append(f'last-rc-change="{when(facts.ws, entry.last_change)}"')
+            words.append(f'last-rc-change="{format_ctime(facts.ws, entry.last_change)}"')
         for name in ("exec-time", "queue-time"):
             if xml.get(name) is not None:
                 words.append(f'{name}="{integer(xml.get(name))}ms"')
-        words.append(f"rc={entry.xml_rc} ({exit_words(entry.xml_rc)})")
+        words.append(f"rc={entry.xml_rc} ({describe_exit_code(entry.xml_rc)})")
     return text + (f": {' '.join(words)}" if words else "")
 
 
@@ -88,7 +88,7 @@ def write_tickets(facts: Facts, out: Outline) -> None:
         if ticket.standby:
             text += " [standby]"
         if ticket.last_granted > -1:
-            text += f' last-granted="{when(facts.ws, ticket.last_granted)}"'
+            text += f' last-granted="{format_ctime(facts.ws, ticket.last_granted)}"'
         out.item(text)
     out.end_some(start)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.status.listing.failures import when
+from hashell.status.listing.failures import format_ctime
 from hashell.status.listing.nodelist import node_title
 
 if TYPE_CHECKING:
@@ -42,8 +42,8 @@ def head_of(facts: Facts) -> Head:
         dc_id=ws.dc_node.id if ws.dc_node else "",
         dc_version=ws.options.get("dc-version") or "",
         quorum=ws.quorate,
-        mixed=_mixed(facts),
-        updated=when(ws, facts.now),
+        mixed=_has_mixed_versions(facts),
+        updated=format_ctime(ws, facts.now),
         changed=cib.get("cib-last-written") or "",
         user=cib.get("update-user") or "",
         client=cib.get("update-client") or "",
@@ -51,7 +51,7 @@ def head_of(facts: Facts) -> Head:
     )
 
 
-def _mixed(facts: Facts) -> bool:
+def _has_mixed_versions(facts: Facts) -> bool:
     """Return whether the online cluster nodes report different feature sets."""
     versions = [n.attrs.get("#feature-set") or "" for n in facts.ws.nodes if n.online and not n.is_pacemaker_remote()]
     return any(version != versions[0] for version in versions)
@@ -68,14 +68,14 @@ def write_summary(facts: Facts, out: Outline) -> None:
             out.blank()
         return
     out.begin("Cluster Summary")
-    _pair(out, "Stack", head.stack, *((" (", f"Pacemaker is {head.daemons}", ")") if head.daemons else ()))
+    _write_field(out, "Stack", head.stack, *((" (", f"Pacemaker is {head.daemons}", ")") if head.daemons else ()))
     _write_dc(facts, head, out)
-    _pair(out, "Last updated", head.updated, *((" on ", facts.host) if facts.host else ()))
+    _write_field(out, "Last updated", head.updated, *((" on ", facts.host) if facts.host else ()))
     changed = head.changed
     for word, value in (("by", head.user), ("via", head.client), ("on", head.origin)):
         if value:
             changed += f" {word} {value}"
-    _pair(out, "Last change", changed, gap="  ")
+    _write_field(out, "Last change", changed, gap="  ")
     _write_counts(facts, out)
     out.end()
     if not out.is_page:
@@ -94,7 +94,7 @@ def _write_mode(facts: Facts, out: Outline) -> None:
         out.text("  The cluster will keep all resources stopped")
 
 
-def _pair(out: Outline, name: str, *value: str, gap: str = " ") -> None:
+def _write_field(out: Outline, name: str, *value: str, gap: str = " ") -> None:
     """Write a labelled value. In HTML, each piece of the value gets its own span."""
     out.item(f"{name}:{gap}{''.join(value)}", spans=[("bold", f"{name}: "), *(("", piece) for piece in value)])
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.agentcodes import attempt_words, exit_words
+from hashell.model.agentcodes import describe_exec_status, describe_exit_code
 from hashell.model.commandcodes import ExitCode
 from hashell.model.values import integer
 from hashell.stack.pengine.unpack.health import health_class
@@ -14,9 +14,9 @@ from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.crm_mon.fencing import add_fencing
 from hashell.status.crm_mon.sections import bans, histories
 from hashell.status.crm_mon.summary import head_of
-from hashell.status.crm_mon.xmlresources import add_primitive, add_resources, word
+from hashell.status.crm_mon.xmlresources import add_primitive, add_resources, bool_text
 from hashell.status.listing.attributes import expected_value, shown_attributes
-from hashell.status.listing.failures import iso_time, nodes_with_state, shown_failures, when
+from hashell.status.listing.failures import format_ctime, iso_time, nodes_with_state, shown_failures
 from hashell.status.listing.nodelist import feature_set
 
 if TYPE_CHECKING:
@@ -62,11 +62,11 @@ def _add_summary(facts: Facts, root: etree._Element) -> None:
         summary,
         "cluster_options",
         {
-            "stonith-enabled": word(ws.fencing_enabled),
-            "symmetric-cluster": word(ws.symmetric_cluster),
+            "stonith-enabled": bool_text(ws.fencing_enabled),
+            "symmetric-cluster": bool_text(ws.symmetric_cluster),
             "no-quorum-policy": str(ws.no_quorum_policy),
-            "maintenance-mode": word(ws.in_maintenance),
-            "stop-all-resources": word(ws.stop_all),
+            "maintenance-mode": bool_text(ws.in_maintenance),
+            "stop-all-resources": bool_text(ws.stop_all),
             "stonith-timeout-ms": str(ws.fence_timeout_ms),
             "priority-fencing-delay-ms": str(ws.priority_fencing_ms),
         },
@@ -87,8 +87,8 @@ def _add_head(facts: Facts, summary: etree._Element) -> None:
                 "version": head.dc_version,
                 "name": head.dc,
                 "id": head.dc_id,
-                "with_quorum": word(head.quorum),
-                "mixed_version": word(head.mixed),
+                "with_quorum": bool_text(head.quorum),
+                "mixed_version": bool_text(head.mixed),
             },
         )
     else:
@@ -116,21 +116,21 @@ def _add_nodes(facts: Facts, root: etree._Element) -> None:
         attributes = {
             "name": node.name,
             "id": node.id,
-            "online": word(node.online),
-            "standby": word(node.standby),
-            "standby_onfail": word(node.fail_standby),
-            "maintenance": word(node.maintenance),
-            "pending": word(node.pending),
-            "unclean": word(node.unclean),
+            "online": bool_text(node.online),
+            "standby": bool_text(node.standby),
+            "standby_onfail": bool_text(node.fail_standby),
+            "maintenance": bool_text(node.maintenance),
+            "pending": bool_text(node.pending),
+            "unclean": bool_text(node.unclean),
             "health": {-1: "red", 0: "yellow"}.get(health_class(ws, node), "green"),
         }
         version = feature_set(node)
         if version:
             attributes["feature_set"] = version
         attributes |= {
-            "shutdown": word(node.shutdown),
-            "expected_up": word(node.expected_up),
-            "is_dc": word(node is ws.dc_node),
+            "shutdown": bool_text(node.shutdown),
+            "expected_up": bool_text(node.expected_up),
+            "is_dc": bool_text(node is ws.dc_node),
             "resources_running": str(len(node.running_rsc)),
             "type": "remote" if node.is_pacemaker_remote() else "member",
         }
@@ -177,7 +177,7 @@ def _add_histories(facts: Facts, root: etree._Element) -> None:
             if count:
                 attributes["fail-count"] = str(count)
             if last:
-                attributes["last-failure"] = when(ws, last)
+                attributes["last-failure"] = format_ctime(ws, last)
             history = etree.SubElement(element, "resource_history", attributes)
             for entry in line.entries:
                 _add_operation(facts, history, entry)
@@ -192,13 +192,13 @@ def _add_operation(facts: Facts, parent: etree._Element, entry: Entry) -> None:
             "call": xml.get("call-id") or "",
             "task": "probe" if entry.is_probe() else entry.task,
             "rc": str(entry.xml_rc),
-            "rc_text": exit_words(entry.xml_rc),
+            "rc_text": describe_exit_code(entry.xml_rc),
         },
     )
     if entry.interval:
         element.set("interval", f"{entry.interval}ms")
     if entry.last_change > 0:
-        element.set("last-rc-change", when(facts.ws, entry.last_change))
+        element.set("last-rc-change", format_ctime(facts.ws, entry.last_change))
     for name in ("exec-time", "queue-time"):
         if xml.get(name) is not None:
             element.set(name, f"{integer(xml.get(name))}ms")
@@ -218,11 +218,11 @@ def _add_failures(facts: Facts, root: etree._Element) -> None:
             {
                 "op_key" if xml.get("operation_key") else "id": entry.key,
                 "node": xml.get("uname") or "",
-                "exitstatus": exit_words(entry.xml_rc),
+                "exitstatus": describe_exit_code(entry.xml_rc),
                 "exitreason": "none" if reason is None else reason,
                 "exitcode": str(entry.xml_rc),
                 "call": xml.get("call-id") or "",
-                "status": attempt_words(entry.xml_status),
+                "status": describe_exec_status(entry.xml_status),
             },
         )
         if entry.last_change > 0:
@@ -245,10 +245,10 @@ def _add_tickets(facts: Facts, root: etree._Element) -> None:
             "ticket",
             id=ticket.id,
             status="granted" if ticket.granted else "revoked",
-            standby=word(ticket.standby),
+            standby=bool_text(ticket.standby),
         )
         if ticket.last_granted > -1:
-            element.set("last-granted", when(facts.ws, ticket.last_granted))
+            element.set("last-granted", format_ctime(facts.ws, ticket.last_granted))
         for name, value in ticket.state.items():
             if name not in ("standby", "last-granted", "id"):
                 element.set(name, value)
@@ -265,8 +265,8 @@ def _add_bans(facts: Facts, root: etree._Element) -> None:
                 "resource": rsc.id,
                 "node": node.name,
                 "weight": str(score),
-                "promoted-only": word(promoted),
-                "master_only": word(promoted),
+                "promoted-only": bool_text(promoted),
+                "master_only": bool_text(promoted),
             },
         )
     if len(section):

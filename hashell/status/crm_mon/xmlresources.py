@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.status.crm_mon.facts import Facts
 
 
-def word(flag: bool) -> str:
+def bool_text(flag: bool) -> str:
     return "true" if flag else "false"
 
 
@@ -56,9 +56,9 @@ def _add_group(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
         {
             "id": rsc.id,
             "number_resources": str(len(rsc.children)),
-            "maintenance": word(rsc.maintenance),
-            "managed": word(rsc.managed),
-            "disabled": word(is_disabled(rsc)),
+            "maintenance": bool_text(rsc.maintenance),
+            "managed": bool_text(rsc.managed),
+            "disabled": bool_text(is_disabled(rsc)),
         },
     )
     _describe(facts, element, rsc)
@@ -72,13 +72,13 @@ def _add_clone(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
         "clone",
         {
             "id": rsc.id,
-            "multi_state": word(rsc.promotable),
-            "unique": word(rsc.unique),
-            "maintenance": word(rsc.maintenance),
-            "managed": word(rsc.managed),
-            "disabled": word(is_disabled(rsc)),
-            "failed": word(rsc.failed),
-            "failure_ignored": word(rsc.ignore_failure),
+            "multi_state": bool_text(rsc.promotable),
+            "unique": bool_text(rsc.unique),
+            "maintenance": bool_text(rsc.maintenance),
+            "managed": bool_text(rsc.managed),
+            "disabled": bool_text(is_disabled(rsc)),
+            "failed": bool_text(rsc.failed),
+            "failure_ignored": bool_text(rsc.ignore_failure),
         },
     )
     target = configured_role_text(rsc)
@@ -99,10 +99,10 @@ def _add_bundle(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
             "id": rsc.id,
             "type": kind,
             "image": data.image or "",
-            "unique": word(rsc.unique),
-            "maintenance": word(rsc.maintenance),
-            "managed": word(rsc.managed),
-            "failed": word(rsc.failed),
+            "unique": bool_text(rsc.unique),
+            "maintenance": bool_text(rsc.maintenance),
+            "managed": bool_text(rsc.managed),
+            "failed": bool_text(rsc.failed),
         },
     )
     _describe(facts, element, rsc)
@@ -122,13 +122,13 @@ def add_primitive(facts: Facts, parent: etree._Element, rsc: Resource, described
     if target:
         attributes["target_role"] = target
     attributes |= {
-        "active": word(is_active(rsc) and not lost),
-        "orphaned": word(rsc.removed),
-        "blocked": word(rsc.blocked),
-        "maintenance": word(rsc.maintenance),
-        "managed": word(rsc.managed),
-        "failed": word(rsc.failed),
-        "failure_ignored": word(rsc.ignore_failure),
+        "active": bool_text(is_active(rsc) and not lost),
+        "orphaned": bool_text(rsc.removed),
+        "blocked": bool_text(rsc.blocked),
+        "maintenance": bool_text(rsc.maintenance),
+        "managed": bool_text(rsc.managed),
+        "failed": bool_text(rsc.failed),
+        "failure_ignored": bool_text(rsc.ignore_failure),
         "nodes_running_on": str(len(rsc.active_nodes)),
     }
     if rsc.pending_action == "monitor":
@@ -138,4 +138,4 @@ def add_primitive(facts: Facts, parent: etree._Element, rsc: Resource, described
         element.set("locked_to", rsc.lock_node.name)
     _describe(facts, element, rsc, described)
     for node in rsc.active_nodes:
-        etree.SubElement(element, "node", name=node.name, id=node.id, cached=word(node.online))
+        etree.SubElement(element, "node", name=node.name, id=node.id, cached=bool_text(node.online))

@@ -16,7 +16,7 @@ _OWNED = re.compile(r"of-(\d+)-")
 _KEPT = 7 * 86400.0  # seconds after which an unused directory is deleted
 
 
-def cache_folder() -> Path:
+def history_cache_dir() -> Path:
     """Create and return the user's history cache directory, or a temporary directory if that is not writable."""
     folder = cache_dir(os.environ) / "records"
     try:
@@ -28,9 +28,9 @@ def cache_folder() -> Path:
     return Path(tempfile.mkdtemp(prefix="hashell-history-"))
 
 
-def new_folder() -> Path:
+def create_process_dir() -> Path:
     """Create an empty cache directory for this process. Of those left by exited processes, keep only the newest."""
-    base = cache_folder()
+    base = history_cache_dir()
     ended = []
     for old in base.iterdir():
         try:
@@ -46,13 +46,13 @@ def new_folder() -> Path:
     return Path(tempfile.mkdtemp(prefix=f"of-{os.getpid()}-", dir=base))
 
 
-def kept_folder(name: str, fill: Callable[[Path], None]) -> Path:
+def ensure_cached_dir(name: str, fill: Callable[[Path], None]) -> Path:
     """Return the cache directory `name`, populating it with `fill` on first use. If that raises, nothing is left
     behind.
     """
-    target = cache_folder() / name
+    target = history_cache_dir() / name
     if not target.is_dir():
-        made = new_folder()
+        made = create_process_dir()
         try:
             fill(made)
             made.rename(target)

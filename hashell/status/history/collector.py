@@ -32,12 +32,12 @@ from typing import Any
 GREETING = b"hashell-collector\n"
 LOG_BYTES = 64 << 20
 # Matches the program name in a syslog line.
-SPEAKER = re.compile(rb" ([^ :\[\]]+)(?:\[\d+\])?: ")
+SYSLOG_PROGRAM = re.compile(rb" ([^ :\[\]]+)(?:\[\d+\])?: ")
 _SECONDS = 20
 _PACKED: dict[str, Any] = {".gz": gzip.open, ".bz2": bz2.open, ".xz": lzma.open}
 
 
-def end_of(path: str) -> tuple[bytes, bool]:
+def read_log_tail(path: str) -> tuple[bytes, bool]:
     """Return a log's last 64 MiB, decompressed, and whether it is complete. Raises OSError and ValueError."""
     suffix = os.path.splitext(path)[1]
     with _PACKED.get(suffix, open)(path, "rb") as file:
@@ -115,7 +115,7 @@ class Collector:
         try:
             if not os.path.isfile(path) or os.path.getmtime(path) < self.wanted["start"]:
                 return
-            data, whole = end_of(path)
+            data, whole = read_log_tail(path)
             if not whole:
                 self.cut.append(path)
             name, suffix = os.path.splitext(os.path.basename(path))
@@ -184,11 +184,11 @@ class Collector:
         for path in sorted(path for pattern in self.wanted["syslogs"] for path in glob.glob(pattern)):
             try:
                 when = os.path.getmtime(path)
-                lines = end_of(path)[0].splitlines(True) if when >= self.wanted["start"] else []
+                lines = read_log_tail(path)[0].splitlines(True) if when >= self.wanted["start"] else []
             except (OSError, EOFError, ValueError, lzma.LZMAError, zlib.error) as error:
                 self.missed(path, getattr(error, "strerror", None) or str(error))
                 continue
-            spoken = ((SPEAKER.search(line), line) for line in lines)
+            spoken = ((SYSLOG_PROGRAM.search(line), line) for line in lines)
             data = b"".join(line for speaker, line in spoken if speaker and speaker[1] in programs)
             if data:
                 self.add("syslog.log", data, when)

@@ -38,7 +38,7 @@ Progress = Callable[[str, int, bool], None]  # called with the node, the bytes r
 
 
 @dataclass(frozen=True)
-class Wanted:
+class FetchRequest:
     """The history to fetch from each node, from `start` to `end` (epoch seconds).
 
     `extra` lists additional logs, and `skip` patterns of file names to omit.
@@ -56,7 +56,7 @@ class Wanted:
             "start": self.start,
             "end": self.end,
             "inputs": str(settings.pengine_dir),
-            "logs": [*(str(folder / "*.log*") for folder in log_folders(settings)), *self.extra],
+            "logs": [*(str(folder / "*.log*") for folder in log_directories(settings)), *self.extra],
             "files": [str(settings.corosync_conf), str(settings.cib_dir / "cib.xml")],
             "skip": list(self.skip),
             "units": [] if settings.embedded else list(UNITS),
@@ -67,7 +67,7 @@ class Wanted:
 
 
 @dataclass(frozen=True)
-class Answer:
+class FetchResult:
     """The result of fetching from one node: a directory with its files, or the reason for failure."""
 
     node: str
@@ -81,17 +81,17 @@ class Answer:
     offset: float | None = None  # the node's UTC offset in seconds
 
 
-def log_folders(settings: NodeSettings) -> list[Path]:
+def log_directories(settings: NodeSettings) -> list[Path]:
     """Return a node's log directories for hashell, Pacemaker and Corosync."""
     if settings.embedded:
         return [settings.log_dir]
     return [settings.log_dir, Path("/var/log/pacemaker"), Path("/var/log/cluster"), Path("/var/log/corosync")]
 
 
-class Gathering:
+class HistoryFetcher:
     """Runs the collector script on nodes in parallel, killing the remaining processes if interrupted."""
 
-    def __init__(self, wanted: Wanted, folder: Path, progress: Progress, ssh: Sequence[str] = ()) -> None:
+    def __init__(self, wanted: FetchRequest, folder: Path, progress: Progress, ssh: Sequence[str] = ()) -> None:
         """Prepare to fetch into one subdirectory of `folder` per node. `ssh` holds additional ssh options."""
         self._wanted, self._folder, self._progress = wanted, folder, progress
         self._ssh = (
@@ -108,7 +108,7 @@ class Gathering:
         self._running: set[subprocess.Popen[bytes]] = set()
         self._lock = threading.Lock()
 
-    def run(self, hosts: list[Host]) -> list[Answer]:
+    def run(self, hosts: list[Host]) -> list[FetchResult]:
         """Fetch from all hosts and return the results in the same order."""
         pool = ThreadPoolExecutor(max_workers=32)
         try:
@@ -119,7 +119,7 @@ class Gathering:
                     process.kill()
             pool.shutdown(cancel_futures=True)
 
-    def _ask(self, host: Host) -> Answer:
+    def _ask(self, host: Host) -> FetchResult:
         folder = self._folder / host.name
         words = json.dumps(self._wanted.of(host.settings))
         command = (
@@ -130,7 +130,7 @@ class Gathering:
         try:
             process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         except FileNotFoundError:
-            return Answer(host.name, folder, "ssh is not installed on this host", "install an ssh client")
+            return FetchResult(host.name, folder, "ssh is not installed on this host", "install an ssh client")
         with self._lock:
             self._running.add(process)
         try:
@@ -140,7 +140,7 @@ class Gathering:
             with self._lock:
                 self._running.discard(process)
 
-    def _answer(self, host: Host, process: subprocess.Popen[bytes], folder: Path) -> Answer:
+    def _answer(self, host: Host, process: subprocess.Popen[bytes], folder: Path) -> FetchResult:
         assert process.stdin is not None and process.stdout is not None and process.stderr is not None
         try:
             process.stdin.write(Path(collector.__file__).read_bytes())
@@ -150,13 +150,13 @@ class Gathering:
         stream = _Stream(process.stdout, lambda count: self._progress(host.name, count, False))
         try:
             if not stream.skip_to(collector.GREETING):
-                return _refused(host, folder, process.wait(_STALL_SECONDS), process.stderr.read())
+                return _diagnose_failure(host, folder, process.wait(_STALL_SECONDS), process.stderr.read())
             folder.mkdir(parents=True)
             with tarfile.open(fileobj=cast("IO[bytes]", stream), mode="r|gz", bufsize=_CHUNK) as tar:
                 unpack(tar, folder)
             self._progress(host.name, stream.count, True)
             about = json.loads((folder / "collected.json").read_bytes())
-            return Answer(
+            return FetchResult(
                 host.name,
                 folder,
                 unreadable=tuple((p, r) for p, r in about["unreadable"]),
@@ -165,9 +165,9 @@ class Gathering:
                 size=stream.count,
                 offset=about["offset"],
             )
-        except _Silent as silence:
+        except _ReadTimeout as silence:
             process.kill()
-            return Answer(
+            return FetchResult(
                 host.name,
                 folder,
                 f"no answer in {silence.seconds:.0f} s",
@@ -175,7 +175,7 @@ class Gathering:
             )
         except (OSError, EOFError, ValueError, KeyError, tarfile.TarError, subprocess.TimeoutExpired) as error:
             process.kill()
-            return Answer(
+            return FetchResult(
                 host.name,
                 folder,
                 f"the transfer was interrupted: {error}",
@@ -183,7 +183,7 @@ class Gathering:
             )
 
 
-class _Silent(Exception):
+class _ReadTimeout(Exception):
     def __init__(self, seconds: float) -> None:
         self.seconds = seconds
 
@@ -197,14 +197,14 @@ class _Stream:
         self.count = 0
 
     def read(self, size: int) -> bytes:
-        """Read `size` bytes, or fewer at the end of the stream. Raises `_Silent` on timeout."""
+        """Read `size` bytes, or fewer at the end of the stream. Raises `_ReadTimeout` on timeout."""
         while len(self._buffer) < size and self._more():
             pass
         taken, self._buffer = self._buffer[:size], self._buffer[size:]
         return taken
 
     def skip_to(self, mark: bytes) -> bool:
-        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_Silent` on
+        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_ReadTimeout` on
         timeout.
         """
         while mark not in self._buffer:
@@ -216,7 +216,7 @@ class _Stream:
     def _more(self) -> bool:
         limit = _STALL_SECONDS if self.count else _CONNECT_SECONDS + _BEGIN_SECONDS
         if not select.select([self._pipe], [], [], limit)[0]:
-            raise _Silent(limit)
+            raise _ReadTimeout(limit)
         more = os.read(self._pipe.fileno(), _CHUNK)
         self._buffer += more
         self.count += len(more)
@@ -224,24 +224,24 @@ class _Stream:
         return bool(more)
 
 
-def _refused(host: Host, folder: Path, code: int, errors: bytes) -> Answer:
+def _diagnose_failure(host: Host, folder: Path, code: int, errors: bytes) -> FetchResult:
     """Return a failed result based on the exit code and error output of ssh or the remote shell."""
     lines = errors.decode(errors="replace").strip().splitlines()
     reason = next((line for line in reversed(lines) if line.strip()), "failed without an error message")
     if "timed out" in reason or "imeout" in reason:
-        return Answer(
+        return FetchResult(
             host.name,
             folder,
             f"no answer in {_CONNECT_SECONDS} s",
             f"check the connection with: ssh {host.name}; the other nodes are still included",
         )
     if code == 127:
-        return Answer(host.name, folder, "python3 is not in the PATH of ssh sessions", "install it on that node")
+        return FetchResult(host.name, folder, "python3 is not in the PATH of ssh sessions", "install it on that node")
     if code == 255:
-        return Answer(
+        return FetchResult(
             host.name,
             folder,
             f"cannot be reached: {reason.rpartition(': ')[2]}",
             f"check that this works without a password: ssh {host.name} true",
         )
-    return Answer(host.name, folder, reason, f"check with: ssh {host.name} python3 --version")
+    return FetchResult(host.name, folder, reason, f"check with: ssh {host.name} python3 --version")

@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.events import Event, EventId
 from hashell.model.excerpts import summarize
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import losses
+from hashell.status.history.losses import find_losses
 from hashell.status.history.names import Names
 
 #: Seconds within which the reports of several nodes are about the same event.
@@ -23,9 +23,9 @@ _DONE = {
 }
 
 
-def happenings(lines: list[LogLine], names: Names) -> list[Event]:
+def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
     """Return the significant events in order of time, each once, however many nodes have logged it."""
-    lost = [(node, loss.last_sign(node)) for loss in losses(lines, names) for node in loss.nodes]
+    lost = [(node, loss.last_sign(node)) for loss in find_losses(lines, names) for node in loss.nodes]
     found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
     met: dict[str, float] = {}
     for line in lines:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from hashell.client.source import LiveSource
 from hashell.client.stopped import LastKnown
 from hashell.model.commandcodes import ExitCode
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import integer
 from hashell.status.history.records import read_input, records_in_place
@@ -34,6 +34,6 @@ def last_known(source: Source, error: HashellError) -> LastKnown | None:
         except HashellError:  # it is being written, or was removed
             continue
         when = integer(cib.get("execution-date")) or int(saved.when)
-        what = f"showing the state before this node's last transition, at {stamp(when)}: {saved.path}"
+        what = f"showing the state before this node's last transition, at {format_local_time(when)}: {saved.path}"
         return LastKnown(cib, when, f"{error.diagnostics[0].text()}; {what}")
     return None

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
+from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.events import Event, EventId
 
 _IDS = r"\d+(?: \d+)*"
@@ -104,7 +104,7 @@ def recognize_event(text: str) -> Event | None:
 def _recognize_result(text: str) -> Event | None:
     if found := _HASHELL_RESULT.search(text):
         resource, action, interval, node, rc, status, reason = found.groups("")
-        result = outcome_words(int(rc), int(status or 0))
+        result = describe_agent_result(int(rc), int(status or 0))
         is_ok = int(rc) in (OcfCode.OK, OcfCode.PROMOTED) and not int(status or 0)
         is_cancelled = int(status or 0) == ExecStatus.CANCELLED
     elif found := _PACEMAKER_RESULT.search(text):

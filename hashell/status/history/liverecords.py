@@ -10,13 +10,13 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, all_hosts, this_machine
+from hashell.client.hosts import Host, all_hosts, local_hostname
 from hashell.client.source import LiveSource, Source, embedded_dir, embedded_nodes
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.history.cache import new_folder
-from hashell.status.history.gathering import Answer, Gathering, Progress, Wanted
+from hashell.status.history.cache import create_process_dir
+from hashell.status.history.gathering import FetchRequest, FetchResult, HistoryFetcher, Progress
 from hashell.status.history.records import Records, logs_in, logs_of
 
 PERIOD = 12 * 3600.0  # default length of the history, in seconds
@@ -36,7 +36,7 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
     try:
         return all_hosts(environ)
     except HashellError:
-        return [Host(this_machine(), source.settings, local=True)]
+        return [Host(local_hostname(), source.settings, local=True)]
 
 
 def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
@@ -46,11 +46,11 @@ def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
     for name in names:
         if name not in by_name and (embedded or not re.fullmatch(r"\w[\w.:-]*", name)):
             raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(by_name)}", reason="no-such-node")
-    return [by_name.get(name) or Host(name, NodeSettings(), local=name == this_machine()) for name in names]
+    return [by_name.get(name) or Host(name, NodeSettings(), local=name == local_hostname()) for name in names]
 
 
 # Takes the names of the nodes to fetch from and returns a context manager that reports their progress.
-Told = Callable[[list[str]], AbstractContextManager[Progress]]
+ProgressReporter = Callable[[list[str]], AbstractContextManager[Progress]]
 
 
 @dataclass
@@ -64,7 +64,7 @@ class LiveRecords(Records):
     _since: float = float("inf")  # start of the fetched period
     _folder: Path | None = None
 
-    def renew(self, told: Told, *, force: bool = False) -> list[Answer]:
+    def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
         """Fetch the files again if they are stale or do not cover the period. Return the results of nodes not yet
         reported.
         """
@@ -77,11 +77,11 @@ class LiveRecords(Records):
             (h.name, [h.settings.pengine_dir], logs_of(h.settings)) for h in self.hosts if h.settings.embedded
         ]
         asked = [h for h in self.hosts if not h.settings.embedded and h.name not in self.silent]
-        fresh: list[Answer] = []
+        fresh: list[FetchResult] = []
         if asked:
-            old, self._folder = self._folder, new_folder()
+            old, self._folder = self._folder, create_process_dir()
             with told([h.name for h in asked]) as progress:
-                answers = Gathering(Wanted(self.start, self.end), self._folder, progress).run(asked)
+                answers = HistoryFetcher(FetchRequest(self.start, self.end), self._folder, progress).run(asked)
             self.places += [(a.node, [a.folder / "pengine"], logs_in(a.folder)) for a in answers if not a.problem]
             self.silent |= {a.node for a in answers if a.problem}
             fresh = [a for a in answers if a.node not in self._known]

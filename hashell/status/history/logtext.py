@@ -14,10 +14,10 @@ from functools import cached_property
 
 from hashell.lightclass import dataclass
 from hashell.model.agentcodes import OcfCode
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.events import Event, EventId, decode_line
 from hashell.model.excerpts import summarize
-from hashell.model.terminaltext import harmless
+from hashell.model.terminaltext import strip_controls
 from hashell.status.history import legacy
 
 _JOURNAL = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)([.,]\d+)?(Z|[+-]\d\d:?\d\d) (\S+) +(.*)\Z", re.DOTALL)
@@ -29,7 +29,7 @@ _SEVERITY = re.compile(r"(?:trace|debug|info|notice|warning|error|crit(?:ical)?|
 # Maximum difference in seconds between a message's timestamps in a log file and in the journal.
 _SAME = 2.0
 # Number of characters compared to find duplicates, because long messages are truncated in the journal.
-_ENOUGH = 120
+_COMPARED_LENGTH = 120
 _DAY = 86400.0
 _ERROR_LEVEL = re.compile(r"\b(?:error|crit|critical|ERROR|CRITICAL):")
 _NOTABLE_LEVEL = re.compile(r"\S+ (?:NOTICE|WARNING|ERROR|CRITICAL):")
@@ -86,7 +86,7 @@ class LogLine:
         return self.event.id not in _ROUTINE and self.event["actions"] != "0"
 
     def __str__(self) -> str:
-        return f"{stamp(self.when)} {self.node} {self.text}"
+        return f"{format_local_time(self.when)} {self.node} {self.text}"
 
 
 class Clock:
@@ -146,9 +146,9 @@ def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[Lo
     structured: set[str] = set()
     for raw in text.splitlines():
         try:
-            when, name, raw = _parts(raw, clock, latest)
+            when, name, raw = _parse_line(raw, clock, latest)
         except ValueError:
-            yield LogLine(when, name, harmless(raw), None, process in structured)
+            yield LogLine(when, name, strip_controls(raw), None, process in structured)
             continue
         process = raw.partition(" ")[0]
         message, event = decode_line(raw)
@@ -156,22 +156,22 @@ def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[Lo
             structured.add(process)
             if event.id is EventId.OPERATION_FAILED and (reason := summarize(event["reason"], event["output"])):
                 message += f": {reason}"
-        yield LogLine(when, name, harmless(message), event, process in structured)
+        yield LogLine(when, name, strip_controls(message), event, process in structured)
         if event is not None and event.id is EventId.DAEMON_EXITED:
             structured.clear()  # after a downgrade, an older daemon may get the same process id
 
 
-def nearest(lines: Iterable[LogLine], when: float, most: int) -> list[LogLine]:
+def nearest_lines(lines: Iterable[LogLine], when: float, most: int) -> list[LogLine]:
     """Return up to `most` lines closest in time to `when`, in chronological order."""
     return sorted(sorted(lines, key=lambda line: abs(line.when - when))[:most], key=lambda line: line.when)
 
 
-def within(text: str, clock: Clock, latest: float, start: float, end: float) -> str:
+def clip_log(text: str, clock: Clock, latest: float, start: float, end: float) -> str:
     """Return the raw log lines from `start` to `end` (epoch seconds), or the whole text if it has no timestamps."""
     kept, dated, inside = [], False, False
     for raw in text.splitlines(keepends=True):
         try:
-            inside, dated = start <= _parts(raw, clock, latest)[0] <= end, True
+            inside, dated = start <= _parse_line(raw, clock, latest)[0] <= end, True
         except ValueError:
             pass
         if inside:
@@ -179,7 +179,7 @@ def within(text: str, clock: Clock, latest: float, start: float, end: float) -> 
     return "".join(kept) if dated else text
 
 
-def _parts(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
+def _parse_line(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
     if found := _JOURNAL.match(raw):
         stamp, fraction, zone, name, rest = found.groups()
         when = datetime.fromisoformat(stamp + zone).timestamp()
@@ -197,21 +197,21 @@ def _parts(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
     return when + float(f"0.{fraction[1:]}" if fraction else 0), name, rest
 
 
-def merged(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
+def merge_logs(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
     """Merge one node's logs chronologically. For duplicate messages, keep the version from the first log."""
     waiting: dict[tuple[str, str], list[float]] = defaultdict(list)
     lines: list[LogLine] = []
     for log in logs:
         left = {sense: deque(sorted(times)) for sense, times in waiting.items()}
         for line in log:
-            sense = _sense(line.text)
-            if not _taken(left.get(sense), line.when):
+            sense = _duplicate_key(line.text)
+            if not _consume_match(left.get(sense), line.when):
                 lines.append(line)
                 waiting[sense].append(line.when)
     return sorted(lines, key=lambda line: line.when)
 
 
-def _taken(times: deque[float] | None, when: float) -> bool:
+def _consume_match(times: deque[float] | None, when: float) -> bool:
     """Remove a timestamp close to `when` from the unmatched `times`, and return whether there was one."""
     while times and times[0] < when - _SAME:
         times.popleft()
@@ -221,9 +221,9 @@ def _taken(times: deque[float] | None, when: float) -> bool:
     return False
 
 
-def _sense(text: str) -> tuple[str, str]:
+def _duplicate_key(text: str) -> tuple[str, str]:
     """Return a key for finding duplicates: the process id and the message without log-specific additions."""
     found = _PROCESS.match(text)
     process, rest = (found[2], found[3]) if found else ("", text)
     rest = _SEVERITY.sub("", _FUNCTION.sub("", rest, count=1), count=1) if found else rest
-    return process, " ".join(rest.partition(" | ")[0].split())[:_ENOUGH]
+    return process, " ".join(rest.partition(" | ")[0].split())[:_COMPARED_LENGTH]

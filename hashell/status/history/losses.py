@@ -16,13 +16,13 @@ from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
 RING = "ring"  # the actor shown for cluster-wide steps
-JOINT = ", "  #: between the names of several nodes
+NAME_SEPARATOR = ", "  #: between the names of several nodes
 # Clock skew in seconds above which a node's timestamps are corrected.
-_AGREED = 0.1
+_CLOCK_TOLERANCE = 0.1
 # Maximum seconds from token loss to the new membership.
 _FORMING = 60.0
 # Maximum seconds until a controller is notified of a new membership.
-_TOLD = 1.0
+_NOTIFY_SECONDS = 1.0
 # Seconds after which a cluster whose nodes have all rejoined counts as idle.
 _SETTLED = 20.0
 # Maximum duration of a failover in seconds; later events are unrelated.
@@ -86,18 +86,21 @@ class Loss:
     def last_sign(self, node: str) -> float:
         """Return when a lost node was last seen, in epoch seconds."""
         signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
-        return self.when + next((step.after for step in signs if node in step.about.split(JOINT)), 0.0)
+        return self.when + next((step.after for step in signs if node in step.about.split(NAME_SEPARATOR)), 0.0)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
         """Return the starts and promotions (of `resources`, if given), except on nodes that were lost later."""
         gone = {
-            name: step.after for step in self.steps if step.event is Stage.FORMED for name in step.about.split(JOINT)
+            name: step.after
+            for step in self.steps
+            if step.event is Stage.FORMED
+            for name in step.about.split(NAME_SEPARATOR)
         }
         up = [step for step in self.steps if step.event in _UP]
         up = [step for step in up if step.after > gone.get(step.who, 0.0) or step.who not in gone]
         return [step for step in up if not resources or step.about in resources]
 
-    def away(self, resource: str) -> float:
+    def downtime(self, resource: str) -> float:
         """Return the total downtime in seconds of a resource that failed over one or more times."""
         up = (step.who for step in self.steps if step.event in (*_UP, Stage.STOPPED) and step.about == resource)
         # A resource that restarted on its original node was down since that node was lost.
@@ -105,7 +108,7 @@ class Loss:
         for step in self.steps:
             if (
                 step.event in (Stage.LAST, Stage.FORMED)
-                and where in step.about.split(JOINT)
+                and where in step.about.split(NAME_SEPARATOR)
                 or step.event is Stage.STOPPED
                 and (step.about, step.who) == (resource, where)
             ):
@@ -121,7 +124,9 @@ class Loss:
 
     def proofs(self) -> list[str]:
         """Return the mechanisms ("lease", "fencing") that confirmed all lost nodes as inactive."""
-        silent = {name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(JOINT)}
+        silent = {
+            name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(NAME_SEPARATOR)
+        }
         fenced = {step.about for step in self.steps if step.event is Stage.FENCED}
         found = {"lease": silent, "fencing": fenced}
         return [name for name, nodes in found.items() if set(self.nodes) <= nodes]
@@ -194,14 +199,14 @@ class _Ring:
         return sorted(self.formed.values())[(len(self.formed) - 1) // 2]
 
 
-def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
+def find_losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """Yield each outage found in chronologically ordered log lines, newest first."""
     seen = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
 
     def is_own_view(ring: _Ring) -> bool:
-        return any(_cut_off(ring, other, lines, names) for other in seen) or _was_away(ring, lines)
+        return any(_is_isolated_side(ring, other, lines, names) for other in seen) or _was_isolated(ring, lines)
 
-    rings = [ring for ring in seen if _fell_apart(ring, seen, names) or not is_own_view(ring)]
+    rings = [ring for ring in seen if _is_total_split(ring, seen, names) or not is_own_view(ring)]
     rings = [ring for ring in rings if _concerns_servers(ring, lines, names)]
     until = math.inf
     while rings:
@@ -228,14 +233,14 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
     """Return whether the cluster became idle between two node losses."""
     if following.when - ring.when > _LONGEST:
         return True
-    moments = _of_members(lines, [ring])
-    whole = _whole(moments, ring)
-    if any(whole < line.when < following.when - _TOLD and line.match(EventId.DC_IDLE) for line in lines):
+    moments = _align_member_logs(lines, [ring])
+    whole = _find_rejoin_time(moments, ring)
+    if any(whole < line.when < following.when - _NOTIFY_SECONDS and line.match(EventId.DC_IDLE) for line in lines):
         return True  # the DC may be a rejoined node
-    return min(_rest(moments, ring, names), whole + _SETTLED) < following.when
+    return min(_find_recovery_end(moments, ring, names), whole + _SETTLED) < following.when
 
 
-def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
+def _find_rejoin_time(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
     """Return when all lost nodes had rejoined. If one of them became DC, the survivors do not log the idle state."""
     away = set(ring.ids.split())
     for when, line in moments:
@@ -246,24 +251,29 @@ def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
     return math.inf
 
 
-def _something_else(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
+def _find_unrelated_activity(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
     """Return when unrelated activity began, well after all lost nodes had rejoined."""
-    whole = max(_whole(moments, ring) for ring in rings) + _SETTLED
+    whole = max(_find_rejoin_time(moments, ring) for ring in rings) + _SETTLED
     late = ((when, line) for when, line in moments if when > whole)
-    return next((when for when, line in late if _is_decision(line) or "stop" in dict(_moved(line)).values()), math.inf)
+    return next(
+        (when for when, line in late if _is_decision(line) or "stop" in dict(_read_start_or_stop(line)).values()),
+        math.inf,
+    )
 
 
-def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()) -> float:
+def _find_recovery_end(
+    moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()
+) -> float:
     """Return when recovery ended: the cluster was idle and not merely waiting for quorum or fencing.
 
     If the DC's log is missing, it ends when a node rejoins. A lost voter needs no recovery. `before` lists earlier
     losses of the same outage.
     """
-    if names.only_vote(ring.ids) and not before:
-        soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
+    if names.are_voters(ring.ids) and not before:
+        soon = (line for when, line in moments if ring.when <= when < ring.when + _NOTIFY_SECONDS)
         if not any(line.match(EventId.QUORUM_LOST) for line in soon):
-            return ring.when + _TOLD
-    quorate, decided, sure = True, False, max(_sure(moments, each, names) for each in (*before, ring))
+            return ring.when + _NOTIFY_SECONDS
+    quorate, decided, sure = True, False, max(_find_fencing_end(moments, each, names) for each in (*before, ring))
     for when, line in moments:
         if when < ring.when:
             continue
@@ -275,7 +285,7 @@ def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, befor
     return math.inf
 
 
-def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
+def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
     """Return when the last lost node was fenced, ignoring nodes that rejoined first; 0 if none was fenced."""
     sure, lost = 0.0, {*names.of_ids(ring.ids)}
     for when, line in moments:
@@ -289,7 +299,7 @@ def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> fl
     return sure
 
 
-def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
+def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
     """Return whether `ring` is the isolated side of the same split as `other`.
 
     Each side logs the other as lost. The isolated side is the smaller one or, in a tie, the one that was fenced.
@@ -297,7 +307,7 @@ def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> b
     if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
         return False
     first, second = sorted((ring.when, other.when))
-    if any(first < line.when < second - _TOLD and _read_joined(line) for line in lines):
+    if any(first < line.when < second - _NOTIFY_SECONDS and _read_joined(line) for line in lines):
         return False  # the partitions merged in between
     if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
         return len(other.formed) > len(ring.formed)
@@ -316,7 +326,7 @@ def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
     return bool(stayed) and not any(line.node in stayed for line in lines)
 
 
-def _fell_apart(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
+def _is_total_split(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
     """Return whether `ring` comes from a split that left no partition with quorum, as after a switch failure."""
     parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < _FORMING]
     parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # voters do not log quorum
@@ -325,7 +335,7 @@ def _fell_apart(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
     return 2 * len(unheard) < len(everybody) and not any(part.quorate for part in parts)
 
 
-def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
+def _was_isolated(ring: _Ring, lines: list[LogLine]) -> bool:
     """Infer from a node's own log that it was isolated: several peers left together, quorum was lost, and all rejoined.
 
     A node that was paused sees them leave and rejoin in a single membership change and never loses quorum.
@@ -359,15 +369,15 @@ def _rings(lines: list[LogLine], voters: set[str]) -> list[_Ring]:
 
 
 def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
-    moments = _of_members(lines, rings)
+    moments = _align_member_logs(lines, rings)
     gone = {name: ring.when for ring in rings for name in names.of_ids(ring.ids)}
-    rest = min(_rest(moments, rings[-1], names, rings[:-1]), _something_else(moments, rings))
-    begin = _doubt(moments, rings[0])[0]
+    rest = min(_find_recovery_end(moments, rings[-1], names, rings[:-1]), _find_unrelated_activity(moments, rings))
+    begin = _find_token_loss(moments, rings[0])[0]
     steps: list[Step] = []
     so_far: set[str] = set()
     for ring, end in zip(rings, [*(ring.when for ring in rings[1:]), math.inf]):
-        about = JOINT.join(names.of_ids(ring.ids))
-        last, missed = _doubt(moments, ring)
+        about = NAME_SEPARATOR.join(names.of_ids(ring.ids))
+        last, missed = _find_token_loss(moments, ring)
         formed = [(last, Stage.LAST), (missed, Stage.MISSED)] if missed else []
         steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Stage.FORMED))]
         stayed = {name for part in rings if part is ring or part.before == ring.before != "" for name in part.formed}
@@ -377,9 +387,9 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         so_far.update(names.of_ids(ring.ids))
         steps += _steps(told, begin, so_far, names)
     for node, lost in gone.items():
-        steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
-    steps = _of_takeover(sorted(steps, key=lambda step: step.after), names)
-    back = {name for step in steps[:-1] if step.event is Stage.BACK for name in step.about.split(JOINT)}
+        steps += _steps_after_rejoin(lines, moments, (node, lost, rest), begin, steps, names)
+    steps = _drop_unrelated_steps(sorted(steps, key=lambda step: step.after), names)
+    back = {name for step in steps[:-1] if step.event is Stage.BACK for name in step.about.split(NAME_SEPARATOR)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # rejoined nodes may have run resources
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
@@ -393,7 +403,7 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
     is_fenced = any(_read_fenced(line) in lost for line in recent if line.when > ring.when - _FORMING)
     cause: Event | None = None
     last: LogLine | None = None
-    for line in (line for line in recent if is_fenced and line.when < ring.when - _AGREED):
+    for line in (line for line in recent if is_fenced and line.when < ring.when - _CLOCK_TOLERANCE):
         if (failure := line.failure) and failure["node"] in lost:
             # The request may be missing, because a DC that requests its own fencing loses its log.
             cause, last = failure if failure["action"] == "stop" else cause, line
@@ -404,15 +414,15 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
     return cause
 
 
-def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
+def _drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
     """Return the steps without starts and stops that merely coincided with the failover.
 
     These are starts that were already in progress, starts of clone instances that do not replace a lost one, and stops
     of resources that were not also started.
     """
-    decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + _AGREED
-    ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(JOINT)}
-    lost = {name: s.after for s in reversed(steps) if s.event is Stage.FORMED for name in s.about.split(JOINT)}
+    decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + _CLOCK_TOLERANCE
+    ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(NAME_SEPARATOR)}
+    lost = {name: s.after for s in reversed(steps) if s.event is Stage.FORMED for name in s.about.split(NAME_SEPARATOR)}
 
     def is_other(step: Step) -> bool:
         if step.event is Stage.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
@@ -425,7 +435,7 @@ def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
     return [step for step in steps if step.event is not Stage.STOPPED or step.about in up]
 
 
-def _came_back(
+def _steps_after_rejoin(
     lines: list[LogLine],
     moments: list[tuple[float, LogLine]],
     loss: tuple[str, float, float],
@@ -444,15 +454,17 @@ def _came_back(
     since, ring = next(back, (math.inf, ""))
     own = [line for line in lines if line.node == node]
     formed = next((line.when for line in own if ring and _read_ring(line) == ring), since)
-    ahead = formed - since if abs(formed - since) > _AGREED else 0.0
+    ahead = formed - since if abs(formed - since) > _CLOCK_TOLERANCE else 0.0
     had: dict[str, bool] = {}
     steps: dict[tuple[Stage, str], Step] = {}
     elsewhere = {step.about for step in known if step.event in _UP and step.after > lost - begin}
-    elsewhere |= {name for when, line in moments if when >= since and line.node != node for name, _ in _moved(line)}
+    elsewhere |= {
+        name for when, line in moments if when >= since and line.node != node for name, _ in _read_start_or_stop(line)
+    }
     for line in own:
         when = line.when - ahead
         if when < lost:
-            had.update((name, task == "start") for name, task in _moved(line))
+            had.update((name, task == "start") for name, task in _read_start_or_stop(line))
         elif since <= when < lost + _LONGEST and (step := _step(line, when - begin, set(), names)) is not None:
             is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
             if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
@@ -460,7 +472,7 @@ def _came_back(
     return list(steps.values())
 
 
-def _moved(line: LogLine) -> list[tuple[str, str]]:
+def _read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:
     """Return [(resource, action)] if the line reports a start or stop, otherwise an empty list."""
     result = line.match(EventId.OPERATION_RESULT)
     return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
@@ -480,18 +492,18 @@ def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], n
             seen.discard((Stage.NOT_FENCED, step.about))
 
 
-def _of_members(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:
+def _align_member_logs(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:
     """Return the surviving members' log lines around the losses, with timestamps corrected for clock skew."""
     ahead: dict[str, float] = {}
     for ring in rings:
         for node, when in ring.formed.items():
-            ahead.setdefault(node, when - ring.when if abs(when - ring.when) > _AGREED else 0.0)
+            ahead.setdefault(node, when - ring.when if abs(when - ring.when) > _CLOCK_TOLERANCE else 0.0)
     moments = [(line.when - ahead[line.node], line) for line in lines if line.node in ahead]
     first, last = rings[0].when - _FORMING, rings[-1].when + _LONGEST
     return sorted((moment for moment in moments if first <= moment[0] <= last), key=lambda moment: moment[0])
 
 
-def _doubt(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, float]:
+def _find_token_loss(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, float]:
     """Return when the lost nodes were last seen and when the token timed out (0 if that was not logged)."""
     begin, missed = ring.when, 0.0
     for when, line in moments:
@@ -510,10 +522,10 @@ def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | N
         return None
     if event.id in _RING_STAGES:
         stage, subject = _RING_STAGES[event.id]
-        about = JOINT.join(name for name in names.of_ids(event[subject]) if name in lost)
+        about = NAME_SEPARATOR.join(name for name in names.of_ids(event[subject]) if name in lost)
         return Step(after, RING, stage, about) if about or not subject else None
     if event.id in _NODE_STAGES:
         stage, subject = _NODE_STAGES[event.id]
-        return Step(after, event["executor"] or line.node, stage, JOINT.join(event[subject].split()))
+        return Step(after, event["executor"] or line.node, stage, NAME_SEPARATOR.join(event[subject].split()))
     reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
     return Step(after, line.node, reached, event.subject) if reached and event.subject not in names.devices else None

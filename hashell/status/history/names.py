@@ -49,6 +49,6 @@ class Names:
     def of_ids(self, ids: str) -> tuple[str, ...]:
         return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
 
-    def only_vote(self, ids: str) -> bool:
+    def are_voters(self, ids: str) -> bool:
         """Return whether all node ids belong to voters, that is, are absent from a non-empty CIB node list."""
         return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())

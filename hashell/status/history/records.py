@@ -15,17 +15,17 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.model import patterns
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import integer
-from hashell.model.xmltext import parse, unpacked
+from hashell.model.xmltext import decompress_cib, parse
 from hashell.settings import NodeSettings
 from hashell.status.history.archive import unpack
-from hashell.status.history.cache import kept_folder
-from hashell.status.history.collector import end_of
-from hashell.status.history.gathering import log_folders
+from hashell.status.history.cache import ensure_cached_dir
+from hashell.status.history.collector import read_log_tail
+from hashell.status.history.gathering import log_directories
 from hashell.status.history.legacy import is_verbose
-from hashell.status.history.logtext import Clock, LogLine, merged, offset_in, read_lines
+from hashell.status.history.logtext import Clock, LogLine, merge_logs, offset_in, read_lines
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
-_PROMPT = 2.0  # maximum seconds between creating and saving an input
+_SAVE_DELAY = 2.0  # maximum seconds between creating and saving an input
 
 
 @dataclass(frozen=True)
@@ -76,14 +76,14 @@ class Records:
                 if match is None:
                     continue
                 try:
-                    when = self._saved(path)
+                    when = self._saved_at(path)
                 except OSError:
                     continue
                 if self.start <= when <= self.end:
                     found[node, path.name] = PeInput(path, node, match[1], int(match[2]), when)
         return sorted(found.values(), key=lambda one: (one.when, one.number))
 
-    def _saved(self, path: Path) -> float:
+    def _saved_at(self, path: Path) -> float:
         """Return when an input was saved, using its execution-date in a sanitized report. Raises OSError."""
         when = path.stat().st_mtime
         if self.source == "live":
@@ -93,7 +93,7 @@ class Records:
                 inside = integer(read_input(path).get("execution-date"))
             except HashellError:
                 inside = None
-            self._dates[path] = float(inside) if inside and abs(inside - when) > _PROMPT else when
+            self._dates[path] = float(inside) if inside and abs(inside - when) > _SAVE_DELAY else when
         return self._dates[path]
 
     def choose(self, word: str) -> PeInput:
@@ -128,7 +128,7 @@ class Records:
             reason="no-such-transition",
         )
 
-    def several(self, word: str) -> list[PeInput]:
+    def choose_range(self, word: str) -> list[PeInput]:
         """Find the inputs in an inclusive range of numbers, or a single one as in `choose`. Raises HashellError."""
         if (match := re.fullmatch(r"(\d+)[:-](\d+)", word)) is None:
             return [self.choose(word)]
@@ -148,7 +148,7 @@ class Records:
         Agent output is included only with `agents`: a database's "quorum lost" must not be parsed as the cluster's.
         """
         found: list[LogLine] = []
-        unwanted = [patterns.general(p) for p in self.exclude]
+        unwanted = [patterns.compile_re2(p) for p in self.exclude]
         for node, _, logs in self.places:
             if not nodes or node in nodes:
                 found += [
@@ -195,11 +195,11 @@ def _read_logs(paths: list[Path], node: str) -> list[LogLine]:
     texts: list[tuple[Path, str]] = []
     for path in paths:
         try:
-            texts.append((path, end_of(str(path))[0].decode("utf-8", "replace")))
+            texts.append((path, read_log_tail(str(path))[0].decode("utf-8", "replace")))
         except (OSError, EOFError, ValueError):
             continue
     clock = Clock(_offset(texts))
-    return merged(read_lines(text, node, clock, path.stat().st_mtime) for path, text in texts)
+    return merge_logs(read_lines(text, node, clock, path.stat().st_mtime) for path, text in texts)
 
 
 def _offset(logs: list[tuple[Path, str]]) -> float | None:
@@ -216,7 +216,7 @@ def _offset(logs: list[tuple[Path, str]]) -> float | None:
 def read_input(path: Path) -> etree._Element:
     """Read the CIB from a saved scheduler input. Raises HashellError (UnreadableFile)."""
     try:
-        root = parse(unpacked(path.read_bytes()))
+        root = parse(decompress_cib(path.read_bytes()))
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise HashellError(UnreadableFile(path=str(path), reason=reason)) from None
@@ -227,7 +227,7 @@ def read_input(path: Path) -> etree._Element:
 
 def logs_of(settings: NodeSettings) -> list[Path]:
     """Return a node's hashell, Pacemaker and Corosync log files."""
-    return [path for folder in log_folders(settings) for path in logs_in(folder)]
+    return [path for folder in log_directories(settings) for path in logs_in(folder)]
 
 
 def records_in_place(nodes: Iterable[NodeSettings]) -> Records:
@@ -250,7 +250,7 @@ def stored_records(path: Path) -> Records:
     folder = path
     if path.is_file():
         stat = path.stat()
-        folder = kept_folder(f"{path.name}-{stat.st_ino}-{stat.st_mtime_ns}", lambda made: _unpack(path, made))
+        folder = ensure_cached_dir(f"{path.name}-{stat.st_ino}-{stat.st_mtime_ns}", lambda made: _unpack(path, made))
     elif not path.is_dir():
         raise HashellError(UnreadableFile(path=str(path), reason="no such file or directory"))
     tops = sorted(

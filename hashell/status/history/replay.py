@@ -9,7 +9,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.source import FileSource, Source, embedded_dir, embedded_nodes
 from hashell.model.values import integer
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.history.logtext import nearest
+from hashell.status.history.logtext import nearest_lines
 from hashell.status.history.records import PeInput, Records, read_input, records_in_place, stored_records
 
 # Maximum number of log lines shown, and the search window around a point in time, in seconds.
@@ -42,7 +42,7 @@ class Replay:
         lines = self.records.shown(self.records.lines(agents=True))
         found = [line for line in lines if any(word in line.text for word in words)]
         if when:
-            found = nearest([line for line in found if abs(line.when - when) <= AROUND], when, LOG_LINES)
+            found = nearest_lines([line for line in found if abs(line.when - when) <= AROUND], when, LOG_LINES)
         return [str(line) for line in found[-LOG_LINES:]]
 
 

@@ -6,9 +6,9 @@ import json
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.status.board.fenced import describe_failure
-from hashell.status.history.losses import JOINT, RING, Loss, Stage, Step
+from hashell.status.history.losses import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
 
@@ -36,7 +36,7 @@ _TEXTS = {
 }
 
 
-def drawn(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
+def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
     """Render a failover timeline. `form` is text, json or xml; `resources` limits the reported downtime to those
     primitives.
     """
@@ -46,7 +46,7 @@ def drawn(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
     data: dict[str, Any] = {
         "lost": list(loss.nodes),
         "time": _moment(loss),
-        "seconds": round(max(loss.away(step.about) for step in up), 3) if up else None,
+        "seconds": round(max(loss.downtime(step.about) for step in up), 3) if up else None,
         "confirmed": loss.proofs(),
         "unheard": list(loss.unheard),
         "steps": [
@@ -58,20 +58,20 @@ def drawn(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
         data["cause"] = describe_failure(loss.cause)
     if form == "json":
         return json.dumps(data, indent=2, ensure_ascii=False)
-    from hashell.status.jsontoxml import xml_of
+    from hashell.status.jsontoxml import json_to_xml
 
     names = {"lost": "node", "confirmed": "by", "unheard": "node", "steps": "step"}
-    return xml_of("failover", data, names)
+    return json_to_xml("failover", data, names)
 
 
 def _moment(loss: Loss) -> str:
-    return f"{stamp(loss.when)}.{int(loss.when % 1 * 1000):03}"
+    return f"{format_local_time(loss.when)}.{int(loss.when % 1 * 1000):03}"
 
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
     """Summarize the downtime, the lost nodes, and how their loss was confirmed."""
     proofs = " and ".join(loss.proofs())
-    lost = f"{_joined(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
+    lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     sure = f" (confirmed by {proofs})" if proofs else ""
     names = list(dict.fromkeys(step.about for step in up))
     if not names:
@@ -79,7 +79,7 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
     what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} resources were down for up to"
     less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
-    return f"{what} {max(map(loss.away, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
+    return f"{what} {max(map(loss.downtime, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
 
 
 def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
@@ -100,11 +100,11 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
 
 
 def _text(step: Step) -> str:
-    names = step.about.split(JOINT)
-    return _TEXTS[step.event].format(about=_joined(names), be="are" if len(names) > 1 else "is")
+    names = step.about.split(NAME_SEPARATOR)
+    return _TEXTS[step.event].format(about=_join_names(names), be="are" if len(names) > 1 else "is")
 
 
-def _joined(names: Sequence[str]) -> str:
+def _join_names(names: Sequence[str]) -> str:
     """Join names as in `node1, node2 and node3`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import datetime
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import attempt_words, exit_words
+from hashell.model.agentcodes import describe_exec_status, describe_exit_code
 from hashell.model.durations import readable_interval
-from hashell.model.values import in_calendar, integer
+from hashell.model.values import clamp_epoch, integer
 from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
@@ -29,7 +29,7 @@ def failcount_text(ws: WorkingSet, node: Node, rsc: Resource, name: str = "") ->
     if count:
         text += f" fail-count={count}"
     if last:
-        text += f" last-failure='{when(ws, last)}'"
+        text += f" last-failure='{format_ctime(ws, last)}'"
     return text, count
 
 
@@ -96,12 +96,12 @@ def write_failed_actions(ws: WorkingSet, out: Outline, *, detail: bool = True) -
 
 def _technical(ws: WorkingSet, entry: Entry) -> str:
     xml = entry.xml
-    text = f"{entry.key} on {xml.get('uname')} '{exit_words(entry.xml_rc)}' ({entry.xml_rc}): "
-    text += f"call={xml.get('call-id')}, status='{attempt_words(entry.xml_status)}'"
+    text = f"{entry.key} on {xml.get('uname')} '{describe_exit_code(entry.xml_rc)}' ({entry.xml_rc}): "
+    text += f"call={xml.get('call-id')}, status='{describe_exec_status(entry.xml_status)}'"
     if xml.get("exit-reason"):
         text += f", exitreason='{xml.get('exit-reason')}'"
     if entry.last_change >= 0:
-        text += f", last-rc-change='{when(ws, entry.last_change)}'"
+        text += f", last-rc-change='{format_ctime(ws, entry.last_change)}'"
     for word, name in (("queued", "queue-time"), ("exec", "exec-time")):
         if xml.get(name) is not None:
             text += f", {word}={integer(xml.get(name))}ms"
@@ -116,11 +116,15 @@ def _friendly(ws: WorkingSet, entry: Entry) -> str:
     text += f" on {xml.get('uname')}"
     reason = xml.get("exit-reason")
     if entry.xml_status == 0:
-        text += f" returned '{exit_words(entry.xml_rc)}'" + (f" ({reason})" if reason else "")
+        text += f" returned '{describe_exit_code(entry.xml_rc)}'" + (f" ({reason})" if reason else "")
     else:
-        text += f" could not be executed ({attempt_words(entry.xml_status)}" + (f": {reason}" if reason else "") + ")"
+        text += (
+            f" could not be executed ({describe_exec_status(entry.xml_status)}"
+            + (f": {reason}" if reason else "")
+            + ")"
+        )
     if entry.last_change >= 0:
-        text += f" at {when(ws, entry.last_change)}"
+        text += f" at {format_ctime(ws, entry.last_change)}"
     exec_ms = integer(xml.get("exec-time"))
     return text + (f" after {readable_interval(exec_ms)}" if exec_ms > 0 else "")
 
@@ -134,7 +138,7 @@ def _parts(entry: Entry) -> tuple[str, str, int]:
     return entry.key, entry.task, entry.interval
 
 
-def when(ws: WorkingSet, epoch: int) -> str:
+def format_ctime(ws: WorkingSet, epoch: int) -> str:
     """Format epoch seconds in ctime style, in the host's time zone."""
     return _moment(ws, epoch).strftime("%a %b %e %H:%M:%S %Y")
 
@@ -149,4 +153,4 @@ def iso_time(ws: WorkingSet, epoch: int, microseconds: int | None = None) -> str
 
 def _moment(ws: WorkingSet, epoch: int) -> datetime.datetime:
     zone = datetime.timezone(datetime.timedelta(seconds=ws.now.host_offset))
-    return datetime.datetime.fromtimestamp(in_calendar(epoch), zone)
+    return datetime.datetime.fromtimestamp(clamp_epoch(epoch), zone)

@@ -65,7 +65,7 @@ def feature_set(node: Node) -> str:
     return node.attrs.get("#feature-set") or "<3.15.1"
 
 
-def _special(node: Node, health: int) -> bool:
+def _needs_own_line(node: Node, health: int) -> bool:
     return (
         node.unclean
         or node.pending
@@ -93,7 +93,7 @@ def write_nodes(ws: WorkingSet, out: Outline, display: Display, voters: Mapping[
         kind = node_kind(node)
         if display.by_node:
             _write_node_with_resources(ws, node, health, out, display)
-        elif _special(node, health) or display.detail or out.is_page:
+        elif _needs_own_line(node, health) or display.detail or out.is_page:
             out.item(
                 _line(node, health, display),
                 spans=[("bold", f"{node_title(node, display)}:"), *_status_spans(node, health, display)],

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import exit_words
+from hashell.model.agentcodes import describe_exit_code
 from hashell.model.query.agents import read_agent
 from hashell.model.values import is_true
 from hashell.stack.pengine.kinds import Role, Variant, parse_role
@@ -42,7 +42,7 @@ def failed_probe(ws: WorkingSet, rsc: Resource, node_name: str | None) -> str | 
             continue
         match = _KEY.fullmatch(entry.key)
         if match is not None and match[1] == wanted:
-            return exit_words(entry.xml_rc)
+            return describe_exit_code(entry.xml_rc)
     return None
 
 

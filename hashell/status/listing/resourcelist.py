@@ -44,7 +44,7 @@ def is_wanted(rsc: Resource, display: Display, *, brief: bool | None = None) -> 
     if (display.brief if brief is None else brief) and not display.by_node and rsc.variant == Variant.PRIMITIVE:
         return False
     partly = is_active(rsc, False)
-    if (rsc.removed and not partly) or _nowhere(rsc):
+    if (rsc.removed and not partly) or _is_active_nowhere(rsc):
         return False
     if display.by_node:
         return not is_active(rsc, True)
@@ -102,7 +102,7 @@ def _any_part(rsc: Resource, test: Callable[[Resource], bool]) -> bool:
     return any(test(part) for part in rsc.walk())
 
 
-def _irregular(instance: Resource) -> bool:
+def _is_irregular(instance: Resource) -> bool:
     """Return whether any part of a clone instance is orphaned, failed or unmanaged."""
     return _any_part(instance, lambda part: part.removed or part.failed or not part.managed)
 
@@ -115,7 +115,7 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
     promoted: list[str] = []
     started: list[str] = []
     for instance in rsc.children:
-        if _in_full(rsc, instance, promoted, started, display) and not _nowhere(instance):
+        if _needs_own_lines(rsc, instance, promoted, started, display) and not _is_active_nowhere(instance):
             write_resource(ws, instance, out, display)
     if not display.detail:
         _write_names(out, "Promoted", promoted)
@@ -125,12 +125,14 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
     out.end()
 
 
-def _nowhere(rsc: Resource) -> bool:
+def _is_active_nowhere(rsc: Resource) -> bool:
     """Return whether all active parts of a collective resource are unmanaged on lost nodes."""
     return is_active(rsc, False) and not rsc.active_nodes
 
 
-def _in_full(rsc: Resource, instance: Resource, promoted: list[str], started: list[str], display: Display) -> bool:
+def _needs_own_lines(
+    rsc: Resource, instance: Resource, promoted: list[str], started: list[str], display: Display
+) -> bool:
     """Return whether a clone instance needs its own lines. If not, add its node to `promoted` or `started`."""
     if display.detail:
         return True
@@ -141,7 +143,7 @@ def _in_full(rsc: Resource, instance: Resource, promoted: list[str], started: li
         return True
     if not partly:
         return False
-    if _irregular(instance) or not is_active(instance, True):
+    if _is_irregular(instance) or not is_active(instance, True):
         return True
     node = single_location(instance, ACTIVE)
     if node is None or (not node.online and node.unclean):

@@ -11,9 +11,9 @@ from hashell.status.board.views import Board
 from hashell.status.live.events import events_between, events_of
 
 # Maximum number of events kept.
-MOST = 2_000
+MAX_EVENTS = 2_000
 # Maximum difference in seconds between two fencers' timestamps for the same event.
-_AGREED = 2
+_CLOCK_TOLERANCE = 2
 
 
 def is_settled(board: Board) -> bool:
@@ -21,7 +21,7 @@ def is_settled(board: Board) -> bool:
     return any(node.dc and node.state not in ("offline", "UNCLEAN", "pending") for node in board.nodes)
 
 
-class Chronicle:
+class ObservedEvents:
     """Derives a chronological list of events from successive snapshots."""
 
     def __init__(self) -> None:
@@ -53,16 +53,22 @@ class Chronicle:
             return
         known = set(self._events)
         fencing = [event for event in self._events if event.kind == "fencing"]
-        new = [event for event in events if event not in known and not any(_same(event, old) for old in fencing)]
-        new = [_in_order(event, fencing) for event in new]
-        self._events = sorted([*self._events, *new], key=lambda event: event.when)[-MOST:]
+        new = [
+            event for event in events if event not in known and not any(_is_duplicate(event, old) for old in fencing)
+        ]
+        new = [_fix_fencing_order(event, fencing) for event in new]
+        self._events = sorted([*self._events, *new], key=lambda event: event.when)[-MAX_EVENTS:]
 
 
-def _in_order(event: Event, before: list[Event]) -> Event:
+def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
     """Keep a fencing result after its request. Its timestamp has whole seconds only, so it can appear earlier."""
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
-    return replace(event, when=latest) if event.kind == "fencing" and 0 < latest - event.when <= _AGREED else event
+    return (
+        replace(event, when=latest)
+        if event.kind == "fencing" and 0 < latest - event.when <= _CLOCK_TOLERANCE
+        else event
+    )
 
 
-def _same(one: Event, other: Event) -> bool:
-    return one.text == other.text and abs(one.when - other.when) <= _AGREED
+def _is_duplicate(one: Event, other: Event) -> bool:
+    return one.text == other.text and abs(one.when - other.when) <= _CLOCK_TOLERANCE

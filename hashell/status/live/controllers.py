@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 
-from hashell.status.board.silence import ANSWER_SECONDS, with_silent
+from hashell.status.board.silence import ANSWER_SECONDS, with_hung_controller
 from hashell.status.board.views import Board
 
 # Polling interval in seconds.
@@ -38,4 +38,4 @@ class ControllerWatch:
         if board.dc != self._dc:
             self._dc = board.dc
             self._silent = self._silent or None
-        return with_silent(board, self._silent, self._since)
+        return with_hung_controller(board, self._silent, self._since)

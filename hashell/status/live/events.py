@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import outcome_words
+from hashell.model.agentcodes import describe_agent_result
 from hashell.model.events import Event, EventId
 from hashell.model.ids import base_name
 from hashell.model.operation import TransitionKey
@@ -112,9 +112,11 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             continue
         name, node = place
         if was is None:
-            yield _report_resource(when, name, f"{name}{':' if node else ' is new:'} {_where(r, node)}", r.problem)
-        elif (was.state != r.state or was.nodes != r.nodes) and _where(was, node) != _where(r, node):
-            yield _report_resource(when, name, f"{name}: {_step(was, r, node)}", r.problem)
+            yield _report_resource(
+                when, name, f"{name}{':' if node else ' is new:'} {_describe_state(r, node)}", r.problem
+            )
+        elif (was.state != r.state or was.nodes != r.nodes) and _describe_state(was, node) != _describe_state(r, node):
+            yield _report_resource(when, name, f"{name}: {_describe_change(was, r, node)}", r.problem)
         elif was.problem != r.problem and not r.coming:  # an imminent start gets its own event
             yield _report_resource(
                 when,
@@ -125,14 +127,14 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
         elif was.managed != r.managed:
             yield _report_resource(when, name, f"{name} is {'managed again' if r.managed else 'unmanaged'}")
     if before:
-        yield from _gone(before, old, new, when, _forgotten(before, new, cib) if cib is not None else ())
+        yield from _removal_events(before, old, new, when, _find_erased(before, new, cib) if cib is not None else ())
 
 
-def _step(was: ResourceView, now: ResourceView, node: str) -> str:
+def _describe_change(was: ResourceView, now: ResourceView, node: str) -> str:
     """Describe a resource's state change. The CIB records a reload as a start, so it resembles a quick restart."""
     if was.serves and now.role == "Starting" and not now.failed and was.nodes == now.nodes:
         return f"reload on {node or ' '.join(now.nodes)} (or a restart whose stop was not seen)"
-    return f"{_where(was, node)} → {_where(now, node)}"
+    return f"{_describe_state(was, node)} → {_describe_state(now, node)}"
 
 
 def _by_place(views: Iterable[ResourceView], clones: Collection[str]) -> dict[tuple[str, str], ResourceView]:
@@ -140,7 +142,7 @@ def _by_place(views: Iterable[ResourceView], clones: Collection[str]) -> dict[tu
     return {(r.id, node): r for r in views for node in (r.nodes if r.id in clones else ("",))}
 
 
-def _forgotten(places: Iterable[tuple[str, str]], new: Board, cib: etree._Element) -> set[tuple[str, str]]:
+def _find_erased(places: Iterable[tuple[str, str]], new: Board, cib: etree._Element) -> set[tuple[str, str]]:
     """Return the (resource, node) pairs whose history on an online node was erased, and which will be probed again."""
     online = {node.name for node in new.nodes if node.state not in ("offline", "UNCLEAN")}
     known = {
@@ -151,7 +153,7 @@ def _forgotten(places: Iterable[tuple[str, str]], new: Board, cib: etree._Elemen
     return {(name, node) for name, node in places if node in online and (base_name(name), node) not in known}
 
 
-def _gone(
+def _removal_events(
     places: Iterable[tuple[str, str]], old: Board, new: Board, when: float, forgotten: Collection[tuple[str, str]]
 ) -> Iterator[Event]:
     """Yield events for entries that left the board: stopped or reprobed instances, and deleted resources."""
@@ -173,7 +175,7 @@ def _gone(
             yield _report_resource(when, name, f"{name} was removed")
 
 
-def _where(view: ResourceView, node: str = "") -> str:
+def _describe_state(view: ResourceView, node: str = "") -> str:
     """Describe a resource's state and location, showing FAILED instead of the role if it has failed."""
     role = "FAILED" if view.failed and view.nodes else view.state
     return f"{role} on {node or ' '.join(view.nodes)}" if view.nodes else role
@@ -186,7 +188,9 @@ def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]
         node = state.get("uname") or state.get("id") or ""
         for lrm in state.iterfind("lrm/lrm_resources/lrm_resource"):
             done += [
-                (_turn(op), event) for op in lrm.iterchildren("lrm_rsc_op") if (event := _operation(op, lrm, node))
+                (_operation_order(op), event)
+                for op in lrm.iterchildren("lrm_rsc_op")
+                if (event := _operation(op, lrm, node))
             ]
     done.sort(key=lambda pair: (pair[0], pair[1].kind, pair[1].subject, pair[1].text))
     fencing = sorted((_fencing(f, f.moment) for f in board.fencing), key=lambda event: event.text)
@@ -194,7 +198,7 @@ def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]
     return sorted(found, key=lambda event: event.when)[-most:]
 
 
-def _turn(op: etree._Element) -> tuple[int, int, int]:
+def _operation_order(op: etree._Element) -> tuple[int, int, int]:
     """Return a sort key for operations in the same second, so that a start is not shown before the preceding stop."""
     key, task = TransitionKey.parse(op.get("transition-key")), op.get("operation")
     return (
@@ -211,16 +215,16 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
     if when <= 0 or status == -1:
         return None
     if is_failure(op):
-        text = failure_text(task, name, node, outcome_words(rc, status), read_reason(op))
+        text = failure_text(task, name, node, describe_agent_result(rc, status), read_reason(op))
         return EventId.OPERATION_FAILED.create(text, when=when, bad=True, resource=name, action=task, node=node)
     if task == "monitor":
         return None
     called = f"the device {name}" if read_agent(lrm).is_fencing else name
-    text = f"{task} of {called} on {node}: {outcome_words(rc, status)}"
+    text = f"{task} of {called} on {node}: {describe_agent_result(rc, status)}"
     return EventId.OPERATION_RESULT.create(text, when=when, bad=rc != 0, resource=name, action=task, node=node)
 
 
-def dated(
+def add_start_times(
     problems: Iterable[Problem], events: Sequence[Event], before: Iterable[Problem] = (), now: int = 0
 ) -> list[Problem]:
     """Return the problems or notices with their start times filled in.
@@ -231,10 +235,10 @@ def dated(
     """
     began = {(e.kind, e.subject, ""): int(e.when) for e in events if e.bad and e.subject}
     began |= {(e.kind, e.subject, state): int(e.when) for e in events if (state := _STATES.get(e.id, e["state"]))}
-    known = {matter_of(p): p for p in before if p.since}
+    known = {problem_identity(p): p for p in before if p.since}
     found = []
     for p in problems:
-        if earlier := known.get(matter_of(p)):
+        if earlier := known.get(problem_identity(p)):
             # A new stop or node loss resets the time, but a repeated failure continues the same problem.
             own = p.since if p.notice or p.kind == "node" else 0
             found.append(replace(p, since=max(own, earlier.since), by=p.by or earlier.by))
@@ -244,7 +248,7 @@ def dated(
     return found
 
 
-def matter_of(problem: Problem) -> tuple[str, ...]:
+def problem_identity(problem: Problem) -> tuple[str, ...]:
     """Return a key that identifies a problem across snapshots, even if an outage spreads to another node."""
     state = problem.state or (problem.what if problem.kind == "cluster" else "")
     return problem.kind, problem.subject, state, "" if problem.down else problem.node, problem.remedy

@@ -15,38 +15,40 @@ from lxml import etree
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import in_calendar, integer, integer_of
+from hashell.model.values import clamp_epoch, integer, integer_of
 from hashell.model.xmltext import parse
 from hashell.status.crm_mon.fencing import fence_event
 from hashell.status.ring.view import RingView, Votes
 
 # Maximum frame size.
-MOST_BYTES = 64 * 1024 * 1024
-SIGN_OF_LIFE = b"\0"
+MAX_FRAME_BYTES = 64 * 1024 * 1024
+KEEPALIVE_FRAME = b"\0"
 _TIMES = ("token", "configured_token", "coefficient")  # Totem timings, sent in milliseconds
 
-Silent = tuple[str, int]  #: a node, and since when in epoch seconds, 0 = unknown
+HungController = tuple[str, int]  #: a node, and since when in epoch seconds, 0 = unknown
 
 
 def cib_frame(cib: etree._Element) -> bytes:
     return etree.tostring(cib) + b"\0"
 
 
-def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, ring: RingView | None = None) -> bytes:
+def fencing_frame(
+    events: Iterable[FencingEvent], silent: HungController | None = None, ring: RingView | None = None
+) -> bytes:
     """Encode the fencing history as a frame, with the hung controller `silent` and the membership if given."""
     root = etree.Element("fence_history")
     if silent is not None:
         root.set("silent", silent[0])
         root.set("since", str(silent[1]))
     for event in events:
-        moment = datetime.datetime.fromtimestamp(in_calendar(event.when), datetime.UTC)
+        moment = datetime.datetime.fromtimestamp(clamp_epoch(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
     add_ring(root, ring)
     return etree.tostring(root) + b"\0"
 
 
 def add_ring(root: etree._Element, ring: RingView | None) -> None:
-    """Add the members and votes to a frame, if known. `ring_in` decodes them."""
+    """Add the members and votes to a frame, if known. `decode_ring` decodes them."""
     if ring is None or (votes := ring.votes) is None:
         return
     counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
@@ -59,7 +61,7 @@ def add_ring(root: etree._Element, ring: RingView | None) -> None:
     root.append(element)
 
 
-def ring_in(root: etree._Element) -> RingView | None:
+def decode_ring(root: etree._Element) -> RingView | None:
     """Decode the sender's members and votes from a fencing frame. Link states are not included."""
     ring = root.find("ring")
     if ring is None:
@@ -80,7 +82,7 @@ def ring_in(root: etree._Element) -> RingView | None:
     )
 
 
-def silent_in(root: etree._Element) -> Silent | None:
+def decode_hung_controller(root: etree._Element) -> HungController | None:
     """Decode the hung controller from a fencing frame, or return None."""
     node = root.get("silent")
     return None if node is None else (node, integer(root.get("since")))
@@ -133,14 +135,14 @@ class Frames:
             text = bytes(self._rest[:end])
             del self._rest[: end + 1]
             yield self._read(text) if text.strip() else None
-        if len(self._rest) > MOST_BYTES:
-            raise self._strange("a frame exceeds 64 MiB")
+        if len(self._rest) > MAX_FRAME_BYTES:
+            raise self._invalid_data("a frame exceeds 64 MiB")
 
     def _read(self, text: bytes) -> etree._Element:
         try:
             return parse(text)
         except etree.XMLSyntaxError:
-            raise self._strange(text[:120].decode("utf-8", "replace").strip()) from None
+            raise self._invalid_data(text[:120].decode("utf-8", "replace").strip()) from None
 
-    def _strange(self, what: str) -> HashellError:
+    def _invalid_data(self, what: str) -> HashellError:
         return HashellError(Refused(what=f"data from {self._sender}", reason=f"not a valid cluster status: {what}"))

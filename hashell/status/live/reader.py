@@ -18,10 +18,10 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.version import CibVersion
 from hashell.status.board.advice import with_warnings
-from hashell.status.board.beside import of_ring
-from hashell.status.board.build import build_board, with_beside
+from hashell.status.board.beside import daemon_state_from_ring
+from hashell.status.board.build import build_board, with_daemon_state
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.board.starting import with_starts
+from hashell.status.board.starting import with_pending_starts
 from hashell.status.board.views import Board, ResourceView
 from hashell.status.ring.lease import LeaseView
 from hashell.status.ring.view import RingView
@@ -55,8 +55,8 @@ class Reader:
     ) -> Snapshot:
         """Return a snapshot of `cib`, which must not be modified afterwards."""
         moment = time.time() if when is None else when
-        rest, histories = _prints(cib)
-        shot = self._patched(cib, rest, histories, moment) if self._shot is not None else None
+        rest, histories = _fingerprint(cib)
+        shot = self._update_incrementally(cib, rest, histories, moment) if self._shot is not None else None
         version = CibVersion.of(cib)[:2]
         if shot is None:
             self.whole += 1
@@ -67,14 +67,20 @@ class Reader:
             for device in find_fence_devices(CibQuery(cib)):  # their status depends on constraints
                 self._tops.pop(device.id, None)
         else:
-            shot = replace(shot, board=with_beside(shot.board, cib, of_ring(fencing, ring, lease), moment), ring=ring)
+            shot = replace(
+                shot,
+                board=with_daemon_state(shot.board, cib, daemon_state_from_ring(fencing, ring, lease), moment),
+                ring=ring,
+            )
         if self._histories.keys() - histories.keys():
             self._forgotten = moment
-        shot = replace(shot, board=with_starts(shot.board, cib, moment, self._forgotten))
+        shot = replace(shot, board=with_pending_starts(shot.board, cib, moment, self._forgotten))
         self._shot, self._rest, self._histories, self._configured = shot, rest, histories, version
         return shot
 
-    def _patched(self, cib: etree._Element, rest: bytes, histories: Histories, moment: float) -> Snapshot | None:
+    def _update_incrementally(
+        self, cib: etree._Element, rest: bytes, histories: Histories, moment: float
+    ) -> Snapshot | None:
         """Return the previous snapshot with the changed resources updated, or None if a full read is needed."""
         old = self._shot
         assert old is not None
@@ -92,15 +98,15 @@ class Reader:
             if top is None or top.tag == "bundle" or top.find(".//*[@id-ref]") is not None:
                 return None
             tops[top.get("id") or ""] = top
-        part = build_board(_part(cib, tops), now=moment) if tops else None
-        board = old.board if part is None else _merged(old.board, part, list(tops))
+        part = build_board(_reduce_cib(cib, tops), now=moment) if tops else None
+        board = old.board if part is None else _merge_boards(old.board, part, list(tops))
         if board is None:
             return None
         version = CibVersion.of(cib)
         return replace(old, board=replace(board, version=version), cib=cib, when=moment, changed=frozenset(changed))
 
 
-def _prints(cib: etree._Element) -> tuple[bytes, Histories]:
+def _fingerprint(cib: etree._Element) -> tuple[bytes, Histories]:
     """Serialize a CIB for comparison: everything except histories and update counters, and each history separately."""
     histories: Histories = {}
     rest = [etree.tostring(child) for child in cib if child.tag != "status"]
@@ -130,7 +136,7 @@ def _tops(cib: etree._Element) -> dict[str, etree._Element]:
     return found
 
 
-def _part(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._Element:
+def _reduce_cib(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._Element:
     """Return a reduced CIB with only the top-level resources `tops` and no constraints."""
     root = etree.Element("cib", _attributes(cib))
     configuration = etree.SubElement(root, "configuration")
@@ -161,7 +167,7 @@ def _attributes(element: etree._Element) -> dict[str, str]:
     return {str(key): str(value) for key, value in element.attrib.items()}
 
 
-def _merged(old: Board, part: Board, tops: list[str]) -> Board | None:
+def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:
     """Return the old board with `tops` replaced from `part`, or None if the change may affect anything else."""
     if part.failures or [(n.name, n.state) for n in part.nodes] != [(n.name, n.state) for n in old.nodes]:
         return None

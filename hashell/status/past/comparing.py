@@ -10,9 +10,9 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, replace
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import masked_lines
+from hashell.model.secrets import redact_diff
 from hashell.status.board.build import build_board
 from hashell.status.history.records import PeInput, read_input
 from hashell.status.live.events import events_between
@@ -20,7 +20,7 @@ from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
 
 # Maximum seconds between an event and the transition that it triggers.
-_PROMPT = 5.0
+_REACTION_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
@@ -38,11 +38,13 @@ def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
     """
     after = next((one for one in inputs if one.when >= when - 0.5), None)
     before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)
-    if after is not None and (after.when <= when + _PROMPT or before is None):
-        return State(read_input(after.path), f"input of the transition at {stamp(after.when)} ({after.name})")
+    if after is not None and (after.when <= when + _REACTION_SECONDS or before is None):
+        return State(
+            read_input(after.path), f"input of the transition at {format_local_time(after.when)} ({after.name})"
+        )
     if before is None:
         return None
-    words = f"expected outcome of the transition at {stamp(before.when)} ({before.name})"
+    words = f"expected outcome of the transition at {format_local_time(before.when)} ({before.name})"
     return State(outcome_of(read_input(before.path)), words)
 
 
@@ -60,19 +62,19 @@ def outcome_of(cib: etree._Element) -> etree._Element:
     return simulation.cib
 
 
-def compared(old: State, new: State) -> list[str]:
+def compare_states(old: State, new: State) -> list[str]:
     """Return lines describing the status changes between two states, followed by a configuration diff."""
     before, after = (replace(build_board(state.cib), version=(0, 0, 0)) for state in (old, new))
     lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "Status changes"]
     lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  none"]
-    return [*lines, "", "Configuration", *(difference(old.cib, new.cib) or ["  unchanged"])]
+    return [*lines, "", "Configuration", *(diff_configurations(old.cib, new.cib) or ["  unchanged"])]
 
 
-def difference(old: etree._Element, new: etree._Element) -> list[str]:
+def diff_configurations(old: etree._Element, new: etree._Element) -> list[str]:
     """Return a unified diff of two configurations in crm syntax, with secrets masked."""
     texts = [_configuration(cib).show(reveal=True) for cib in (old, new)]
     before, after = (text.splitlines() for text in texts)
-    lines = masked_lines(difflib.unified_diff(before, after, lineterm="", n=1), *texts)[2:]
+    lines = redact_diff(difflib.unified_diff(before, after, lineterm="", n=1), *texts)[2:]
     return [line.replace("\t", "    ") for line in lines if not line.startswith("@@")]
 
 

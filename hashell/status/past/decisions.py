@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator, Sequence
 
 from lxml import etree
 
-from hashell.client.undo.change import Change, change_between, put_back
+from hashell.client.undo.change import Change, change_between, revert_changes
 from hashell.model.diagnostics import HashellError
 from hashell.model.version import CibVersion
 from hashell.status.history.names import Names
 from hashell.status.history.records import PeInput, read_input
-from hashell.status.past.moments import Kind, Moment
+from hashell.status.past.moments import Kind, TimelineEntry
 from hashell.status.simulation.plans import Plan, plan_of
 
 # Maximum number of resources named per action.
@@ -21,51 +21,53 @@ _NAMES = 3
 _BEFORE = 0.001
 
 
-def undecided(one: PeInput) -> Moment:
+def placeholder_entry(one: PeInput) -> TimelineEntry:
     """Return a placeholder entry for a transition that has not been analysed yet."""
-    return Moment(one.when, Kind.DECISION, f"{one.node or 'the DC'} decided ({one.name})", place=str(one.path))
+    return TimelineEntry(one.when, Kind.DECISION, f"{one.node or 'the DC'} decided ({one.name})", place=str(one.path))
 
 
-def decisions(inputs: Sequence[PeInput], own: Sequence[Change]) -> Iterator[Moment]:
+def decisions(inputs: Sequence[PeInput], own: Sequence[Change]) -> Iterator[TimelineEntry]:
     """Yield entries for the changes made on this host (`own`), then for transitions and other changes, newest first."""
     newer: tuple[PeInput, etree._Element] | None = None
-    yield from (_own(change) for change in own)
+    yield from (_local_change_entry(change) for change in own)
     for one in reversed(inputs):
         try:
             cib = read_input(one.path)
             plan = plan_of(cib, None)
         except HashellError:  # it is being written, or was removed
             continue
-        if newer is not None and (change := _between(cib, *newer, own)) is not None:
+        if newer is not None and (change := _change_entry(cib, *newer, own)) is not None:
             yield change
         disturbed = bool(plan.stopped or plan.fencing)
-        text = f"{one.node or 'the DC'} decided: {in_short(plan, Names.of(cib).devices)}"
-        yield Moment(one.when, Kind.DECISION, text, disturbed, str(one.path))
+        text = f"{one.node or 'the DC'} decided: {summarize_plan(plan, Names.of(cib).devices)}"
+        yield TimelineEntry(one.when, Kind.DECISION, text, disturbed, str(one.path))
         newer = one, cib
 
 
-def _own(change: Change) -> Moment:
-    return Moment(change.when, Kind.CHANGE, f"{change.words()}, by `{change.command}`", place=change.ident)
+def _local_change_entry(change: Change) -> TimelineEntry:
+    return TimelineEntry(change.when, Kind.CHANGE, f"{change.words()}, by `{change.command}`", place=change.ident)
 
 
-def _between(older: etree._Element, one: PeInput, newer: etree._Element, own: Sequence[Change]) -> Moment | None:
+def _change_entry(
+    older: etree._Element, one: PeInput, newer: etree._Element, own: Sequence[Change]
+) -> TimelineEntry | None:
     """Return an entry for the configuration changes between two inputs, excluding those made on this host."""
     first, last = CibVersion.of(older), CibVersion.of(newer)
     if first[:2] == last[:2]:
         return None
     told = newer
     with contextlib.suppress(HashellError):  # if the same objects changed again, report both changes
-        told = put_back([change for change in own if first[:2] <= change.version[:2] < last[:2]], newer)
+        told = revert_changes([change for change in own if first[:2] <= change.version[:2] < last[:2]], newer)
     change = change_between(older, told, "", one.when, "")
     if change.is_empty:
         return None
     who = " with ".join(dict.fromkeys(filter(None, (newer.get("update-user"), newer.get("update-client")))))
     by = f", by {who}" if who else ""
     where = f" on {newer.get('update-origin')}" if by and newer.get("update-origin") else ""
-    return Moment(one.when - _BEFORE, Kind.CHANGE, f"{change.words()}{by}{where}", place=f"before {one.path}")
+    return TimelineEntry(one.when - _BEFORE, Kind.CHANGE, f"{change.words()}{by}{where}", place=f"before {one.path}")
 
 
-def in_short(plan: Plan, devices: Collection[str] = ()) -> str:
+def summarize_plan(plan: Plan, devices: Collection[str] = ()) -> str:
     """Summarize a plan, such as `fence node3; move web, ip; start db`.
 
     The fence `devices` are labelled as such, because `start fencing` would read like an alarm.

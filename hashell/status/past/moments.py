@@ -8,12 +8,12 @@ from enum import StrEnum
 
 from hashell.lightclass import dataclass
 from hashell.model.events import Event, EventId
-from hashell.status.history.happened import happenings
+from hashell.status.history.happened import merge_cluster_events
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
 # Maximum difference in seconds between two sources' timestamps for the same event.
-_AGREED = 10.0
+_CLOCK_TOLERANCE = 10.0
 # Maximum number of log lines listed; the newest are kept.
 LINES = 5_000
 
@@ -35,7 +35,7 @@ _KINDS = {"resource": Kind.SERVICE, "failure": Kind.SERVICE, "node": Kind.NODE, 
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class TimelineEntry:
     """One row of the history: an event, a decision or a log line. `when` is epoch seconds."""
 
     when: float
@@ -47,7 +47,7 @@ class Moment:
     subject: str = ""
 
     @classmethod
-    def of(cls, event: Event) -> Moment:
+    def of(cls, event: Event) -> TimelineEntry:
         kind = Kind.CHANGE if event.id is EventId.CONFIGURATION_CHANGED else _KINDS.get(event.kind, Kind.CLUSTER)
         return cls(event.when, kind, event.text, event.bad, event=event.id.value, subject=event.subject)
 
@@ -57,29 +57,29 @@ class Moment:
         return f"{self.kind}/{self.place or self.text}/{self.when:.3f}"
 
 
-def from_logs(lines: list[LogLine], names: Names) -> list[Moment]:
+def from_logs(lines: list[LogLine], names: Names) -> list[TimelineEntry]:
     """Return entries for the merged events of all nodes and for the newest notable log lines."""
     notable = [line for line in lines if line.is_notable][-LINES:]
-    rows = [Moment(line.when, Kind.LOG, f"{line.node} {line.text}", line.is_error) for line in notable]
-    return [*map(Moment.of, happenings(lines, names)), *rows]
+    rows = [TimelineEntry(line.when, Kind.LOG, f"{line.node} {line.text}", line.is_error) for line in notable]
+    return [*map(TimelineEntry.of, merge_cluster_events(lines, names)), *rows]
 
 
-def one_line(read: Iterable[Moment], seen: Sequence[Event], until: float) -> list[Moment]:
+def merge_timeline(read: Iterable[TimelineEntry], seen: Sequence[Event], until: float) -> list[TimelineEntry]:
     """Merge entries from the logs with the events `seen` by the monitor, newest first. The logs cover the time to
     `until`.
     """
-    own = [Moment.of(event) for event in seen if event.when > until or event.kind == "fencing"]
+    own = [TimelineEntry.of(event) for event in seen if event.when > until or event.kind == "fencing"]
     fenced = [(one.when, one.subject) for one in own if one.kind is Kind.FENCING]
-    kept = [one for one in read if not (one.kind is Kind.FENCING and _is_told(one, fenced))]
+    kept = [one for one in read if not (one.kind is Kind.FENCING and _is_in_fencing_history(one, fenced))]
     return sorted([*kept, *own], key=lambda one: one.when)[::-1]  # also reverses entries with equal times
 
 
-def _is_told(one: Moment, fenced: Iterable[tuple[float, str]]) -> bool:
+def _is_in_fencing_history(one: TimelineEntry, fenced: Iterable[tuple[float, str]]) -> bool:
     """Return whether the more detailed fencing history already has this entry."""
-    return any(abs(one.when - when) <= _AGREED and node == one.subject for when, node in fenced)
+    return any(abs(one.when - when) <= _CLOCK_TOLERANCE and node == one.subject for when, node in fenced)
 
 
-def about(names: Collection[str]) -> re.Pattern[str]:
+def mention_pattern(names: Collection[str]) -> re.Pattern[str]:
     """Return a pattern that matches any of the resource or node names, also in operation keys such as web_start_0."""
     every = "|".join(re.escape(name) for name in sorted(names))
     return re.compile(

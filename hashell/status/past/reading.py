@@ -21,15 +21,15 @@ from hashell.status.history.liverecords import LiveRecords, hosts_with_records
 from hashell.status.history.names import Names
 from hashell.status.history.records import PeInput, Records, read_input, stored_records
 from hashell.status.history.replay import replay_of
-from hashell.status.past.decisions import decisions, undecided
-from hashell.status.past.moments import Moment, from_logs
+from hashell.status.past.decisions import decisions, placeholder_entry
+from hashell.status.past.moments import TimelineEntry, from_logs
 
 # Seconds spent analysing transitions before a batch is delivered.
-_PORTION = 0.5
+_BATCH_SECONDS = 0.5
 
 
 @dataclass(frozen=True)
-class Portion:
+class TimelineBatch:
     """A batch of timeline entries for `part` (logs or decisions). With `anew`, it replaces that part's earlier batches.
 
     `until` is the end of the logs read, in epoch seconds. `gaps` lists missing nodes with the reason, and `whole` marks
@@ -37,7 +37,7 @@ class Portion:
     """
 
     part: str
-    moments: Sequence[Moment] = ()
+    moments: Sequence[TimelineEntry] = ()
     anew: bool = False
     until: float = 0.0
     gaps: Sequence[str] = ()
@@ -57,10 +57,10 @@ class Past:
     def __post_init__(self) -> None:
         self.records = Records(self.source, [], start=self.start)
 
-    def read(self) -> Iterator[Portion]:
+    def read(self) -> Iterator[TimelineBatch]:
         """Yield batches of entries as they become available."""
         with ThreadPoolExecutor(max(len(self.pieces), 1)) as pool:
-            waiting = {pool.submit(_fetched, piece) for piece in self.pieces}
+            waiting = {pool.submit(_fetch, piece) for piece in self.pieces}
             while waiting:
                 done, waiting = wait(waiting, return_when=FIRST_COMPLETED)
                 for piece, gaps in [each.result() for each in done]:
@@ -68,24 +68,24 @@ class Past:
                     self.gaps += gaps
                 yield self._logs()
         inputs = self.records.inputs()
-        yield Portion("decisions", [undecided(one) for one in inputs], anew=True)
+        yield TimelineBatch("decisions", [placeholder_entry(one) for one in inputs], anew=True)
         yield from self._decisions(inputs)
-        yield Portion("decisions", whole=True)
+        yield TimelineBatch("decisions", whole=True)
 
-    def _logs(self) -> Portion:
+    def _logs(self) -> TimelineBatch:
         lines = self.records.lines()
         until = lines[-1].when if lines else 0.0
-        return Portion("logs", from_logs(lines, self.names()), anew=True, until=until, gaps=tuple(self.gaps))
+        return TimelineBatch("logs", from_logs(lines, self.names()), anew=True, until=until, gaps=tuple(self.gaps))
 
-    def _decisions(self, inputs: Sequence[PeInput]) -> Iterator[Portion]:
-        found: list[Moment] = []
+    def _decisions(self, inputs: Sequence[PeInput]) -> Iterator[TimelineBatch]:
+        found: list[TimelineEntry] = []
         began = time.monotonic()
         for moment in decisions(inputs, [change for change in self.own if change.when >= self.start]):
             found.append(moment)
-            if time.monotonic() - began > _PORTION:
-                yield Portion("decisions", found)
+            if time.monotonic() - began > _BATCH_SECONDS:
+                yield TimelineBatch("decisions", found)
                 found, began = [], time.monotonic()
-        yield Portion("decisions", found)
+        yield TimelineBatch("decisions", found)
 
     def names(self) -> Names:
         """Return the node and resource names from the newest readable scheduler input."""
@@ -95,16 +95,16 @@ class Past:
         return Names()
 
 
-def _fetched(piece: Records) -> tuple[Records, list[str]]:
+def _fetch(piece: Records) -> tuple[Records, list[str]]:
     """Fetch the records' files if necessary, and return the records with a message for each node that failed."""
     if not isinstance(piece, LiveRecords):
         return piece, []
-    answers = piece.renew(_unheard)
+    answers = piece.renew(_ignore_progress)
     return piece, [f"{answer.node}: {answer.problem}" for answer in answers if answer.problem]
 
 
 @contextlib.contextmanager
-def _unheard(_nodes: list[str]) -> Iterator[Progress]:
+def _ignore_progress(_nodes: list[str]) -> Iterator[Progress]:
     yield lambda node, count, whole: None
 
 

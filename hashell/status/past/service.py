@@ -17,9 +17,9 @@ from typing import Any, TextIO
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
-from hashell.status.past.comparing import State, compared, state_at
-from hashell.status.past.explaining import explained
-from hashell.status.past.moments import Kind, Moment
+from hashell.status.past.comparing import State, compare_states, state_at
+from hashell.status.past.explaining import explain_entry
+from hashell.status.past.moments import Kind, TimelineEntry
 from hashell.status.past.reading import Past, open_past
 
 # Low priority, so as not to take CPU time from the cluster daemons.
@@ -57,14 +57,16 @@ class Service:
     def _answer(self, asked: dict[str, Any]) -> Iterator[str]:
         if asked["question"] == "explain":
             event = asked.get("fencing")
-            yield from explained(self._past, moment_of(asked["moment"]), FencingEvent(**event) if event else None)
+            yield from explain_entry(
+                self._past, decode_entry(asked["moment"]), FencingEvent(**event) if event else None
+            )
             return
         inputs = self._past.records.inputs()
         states = [_state(inputs, end) for end in asked["ends"]]
         if states[0] is None or states[1] is None:
             yield "No scheduler input from that time is available. Inputs are stored on the node that was DC."
         else:
-            yield from compared(states[0], states[1])
+            yield from compare_states(states[0], states[1])
 
 
 def _state(inputs: Any, end: dict[str, Any]) -> State | None:
@@ -73,12 +75,12 @@ def _state(inputs: Any, end: dict[str, Any]) -> State | None:
 
 
 def _plain(value: object) -> object:
-    return asdict(value) if isinstance(value, Moment) else str(value)
+    return asdict(value) if isinstance(value, TimelineEntry) else str(value)
 
 
-def moment_of(told: dict[str, Any]) -> Moment:
+def decode_entry(told: dict[str, Any]) -> TimelineEntry:
     """Decode a timeline entry from its JSON form."""
-    return Moment(**{**told, "kind": Kind(told["kind"])})
+    return TimelineEntry(**{**told, "kind": Kind(told["kind"])})
 
 
 def main() -> None:

@@ -11,7 +11,7 @@ from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.clients import CfgClient, CorosyncError, VotequorumClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.nodelists import node_lists
-from hashell.status.ring.services import PATIENCE, connected, read_map
+from hashell.status.ring.services import RING_QUERY_TIMEOUT, connected, read_map
 from hashell.status.ring.view import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, Votes, listed_nodes, view
 
 _SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
@@ -54,7 +54,7 @@ async def collect(settings: NodeSettings) -> RingView:
 async def read_ring(settings: NodeSettings) -> RingView | None:
     """Return this node's view of the ring, or None if the membership daemon does not answer."""
     try:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
             return await collect(settings)
     except (IpcError, CorosyncError, TimeoutError, OSError):
         return None

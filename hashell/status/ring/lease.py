@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 from hashell.client.source import LiveSource, Source
 from hashell.lightclass import dataclass, replace
 from hashell.model.coverage.nodes import is_member
-from hashell.model.coverage.use import left_alone, option_against
+from hashell.model.coverage.use import find_forbidding_option, find_unmanaged_setting
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.ring.services import PATIENCE, quorum, read_map
+from hashell.status.ring.services import RING_QUERY_TIMEOUT, quorum, read_map
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -31,7 +31,12 @@ _UNWANTED = "an option is against it"
 # The reason that it reports on an isolated node.
 _OUTVOTED = "silent until there is a majority"
 # For each option that can disable leases, the value that permits them.
-_IN_FAVOUR = {"fencing-lease": "auto", "stonith-enabled": "true", "fencing-enabled": "true", "no-quorum-policy": "stop"}
+_PERMITTING_VALUES = {
+    "fencing-lease": "auto",
+    "stonith-enabled": "true",
+    "fencing-enabled": "true",
+    "no-quorum-policy": "stop",
+}
 # Enabling these is suggested only if a fencing method exists.
 _FENCING = ("stonith-enabled", "fencing-enabled")
 
@@ -55,7 +60,7 @@ class LeaseView:
 
     def under(self, cib: _Element) -> LeaseView:
         """Return the lease state that results from `cib`, naming any setting that disables leases."""
-        against, command = _against(cib)
+        against, command = _find_lease_obstacle(cib)
         if against and self.state != "muted":
             spare = self.spare or against == "no-quorum-policy=ignore"
             return replace(self, state="none", reason=against, command=command, spare=spare)
@@ -102,16 +107,16 @@ def uses_dlm(query: CibQuery) -> bool:
     )
 
 
-def _against(cib: _Element) -> tuple[str, str]:
+def _find_lease_obstacle(cib: _Element) -> tuple[str, str]:
     """Return the setting in `cib` that disables leases and the command that changes it, each "" if there is none."""
-    if option := option_against(cib.find("configuration/crm_config")):
+    if option := find_forbidding_option(cib.find("configuration/crm_config")):
         name = option.partition("=")[0]
         if name == "maintenance-mode":
             return option, "maintenance off"
         refused = name in _FENCING and not has_fencing_method(CibQuery(cib))
         refused |= name == "no-quorum-policy" and uses_dlm(CibQuery(cib))
-        return option, "" if refused else f"configure property {name}={_IN_FAVOUR[name]}"
-    left = left_alone(cib)
+        return option, "" if refused else f"configure property {name}={_PERMITTING_VALUES[name]}"
+    left = find_unmanaged_setting(cib)
     if left is None:
         return "", ""
     above = (each for each in left.iterancestors() if each.get("id") and not each.tag.endswith("attributes"))
@@ -132,7 +137,7 @@ def _against(cib: _Element) -> tuple[str, str]:
 async def read_lease(settings: NodeSettings) -> LeaseView | None:
     """Return the node's lease state, or None if the membership daemon lacks leases (Corosync) or does not answer."""
     try:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
             found = await read_map(settings, prefix=_KEYS)
     except _FAILURES:
         return None
@@ -165,13 +170,13 @@ async def expected_lease(source: Source | None) -> LeaseView | None:
     if lease is None or not isinstance(source, LiveSource):
         return None
     try:
-        async with asyncio.timeout(PATIENCE):
-            return replace(lease, spare=(await quorum(source.settings)).bears_a_loss)
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
+            return replace(lease, spare=(await quorum(source.settings)).survives_node_loss)
     except _FAILURES:
         return lease
 
 
-async def silent_now(source: Source | None, cib: _Element) -> frozenset[int]:
+async def read_expired_leases(source: Source | None, cib: _Element) -> frozenset[int]:
     """Return the ids of lost nodes whose leases are known to have expired."""
     if all(map(is_member, cib.iterfind("status/node_state"))):
         return frozenset()

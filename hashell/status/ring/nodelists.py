@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hashell.client.hosts import own_cluster
+from hashell.client.hosts import read_local_conf
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -23,23 +23,23 @@ class NodeLists:
 
     def coming(self, known: Iterable[str]) -> list[str]:
         """Return the nodes in corosync.conf that have not completed their join. `known` lists the nodes in the CIB."""
-        ring, there = _folded(self.ring), _folded((*known, *self.voters))
+        ring, there = _casefold_all(self.ring), _casefold_all((*known, *self.voters))
         return [name for name in self.file if name.casefold() not in ring & there]
 
     def going(self, away: Iterable[str]) -> list[str]:
         """Return the nodes removed from corosync.conf that are still loaded or among the CIB's offline nodes `away`."""
-        left = _folded(self.file)
+        left = _casefold_all(self.file)
         return [name for name in dict.fromkeys((*self.ring, *away)) if name.casefold() not in left]
 
 
-def _folded(names: Iterable[str]) -> set[str]:
+def _casefold_all(names: Iterable[str]) -> set[str]:
     return {name.casefold() for name in names}
 
 
 def node_lists(settings: NodeSettings, ring: Iterable[str]) -> NodeLists | None:
     """Return both node lists, or None if corosync.conf is unreadable or has unnamed nodes, which cannot be matched."""
     try:
-        text = own_cluster(settings)
+        text = read_local_conf(settings)
     except HashellError:
         return None
     if text is None or not all(node.get("name") for node in text.nodes()):

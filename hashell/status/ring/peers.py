@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from shlex import quote
 
-from hashell.client.hosts import Host, at_once, own_cluster, this_host
+from hashell.client.hosts import Host, map_hosts, read_local_conf, this_host
 from hashell.client.source import LiveSource, Source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable
@@ -41,7 +41,7 @@ def inspect_absent_nodes(source: Source, membership: Membership, timeout: float 
     if not membership.absent or not isinstance(source, LiveSource) or source.settings.embedded or os.geteuid():
         return membership
     try:
-        conf = own_cluster(source.settings)
+        conf = read_local_conf(source.settings)
         if conf is None:
             return membership
         key = find_authkey(source.settings, conf)
@@ -60,7 +60,7 @@ def inspect_absent_nodes(source: Source, membership: Membership, timeout: float 
         return diagnose(known[host.name], output, conf, own_digest)
 
     hosts = [Host(name, source.settings, seconds=timeout) for name in known]
-    return replace(membership, absent=tuple(at_once(hosts, inspect)))
+    return replace(membership, absent=tuple(map_hosts(hosts, inspect)))
 
 
 def diagnose(known: Absence, output: str, conf: CorosyncText, own_digest: str) -> Absence:

@@ -36,11 +36,11 @@ from hashell.status.ring.view import (
     ListedNode,
     build_membership,
     listed_nodes,
-    shut_out_among,
+    parse_excluded_nodes,
 )
 
 # Timeout in seconds for queries whose result is optional.
-PATIENCE = 3.0
+RING_QUERY_TIMEOUT = 3.0
 _STATES = {1: "member", 2: "dead", 3: "leaving"}
 
 
@@ -99,18 +99,18 @@ async def voters_of(source: Source | None) -> dict[str, bool]:
     """Map each voter to whether it is a current member. The result is empty if no membership daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(RING_QUERY_TIMEOUT):
                 return await voters(source.settings)
     return {}
 
 
-async def shut_out_of(source: Source | None) -> tuple[str, ...]:
+async def read_excluded_nodes(source: Source | None) -> tuple[str, ...]:
     """Return the nodes that keep failing to join the membership; none if no membership daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(RING_QUERY_TIMEOUT):
                 stats = await read_map(source.settings, [SHUT_OUT], which=cmap.MAP_STATS)
-                return shut_out_among(await node_list(source.settings), stats) if stats.get(SHUT_OUT) else ()
+                return parse_excluded_nodes(await node_list(source.settings), stats) if stats.get(SHUT_OUT) else ()
     return ()
 
 
@@ -118,7 +118,7 @@ async def read_membership(source: Source | None) -> Membership:
     """Return the absent nodes and the state of wait_for_all; an empty result if no membership daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(RING_QUERY_TIMEOUT):
                 return await _read_membership(source.settings)
     return Membership()
 
@@ -144,7 +144,7 @@ async def node_lists_of(source: Source | None) -> NodeLists | None:
     """Return the configured and loaded node lists, or None if no daemon answers or the cluster is embedded."""
     if isinstance(source, LiveSource) and not source.settings.embedded:
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(PATIENCE), connected(CmapClient(source.settings)) as client:
+            async with asyncio.timeout(RING_QUERY_TIMEOUT), connected(CmapClient(source.settings)) as client:
                 keys = [key for key in await client.keys("nodelist.node.") if key.endswith(".name")]
                 return node_lists(source.settings, [str(await client.get(key)) for key in keys])
     return None
@@ -169,7 +169,7 @@ class Quorum:
     nodes: Sequence[NodeVotes]
 
     @property
-    def bears_a_loss(self) -> bool:
+    def survives_node_loss(self) -> bool:
         """Whether the partition keeps quorum if any one node fails."""
         return self.total - max((node.votes for node in self.nodes if node.state == "member"), default=0) >= self.needed
 

@@ -14,11 +14,11 @@ import math
 from collections.abc import Iterator
 
 from hashell.lightclass import dataclass
-from hashell.stack.corosyncconf.timing import CALM, SAFE
+from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS
 from hashell.status.ring.view import RingView
 
-MOST = 30.0
-ENOUGH = 10  # minutes of measurements required for a proposal
+MAX_TOKEN_SECONDS = 30.0
+MIN_MEASURED_MINUTES = 10  # minutes of measurements required for a proposal
 _ROUND = 0.1
 _STALL_MARGIN = 1.5
 _LATE_MARGIN = 4  # one hour's maximum underestimates the long-term maximum
@@ -55,12 +55,12 @@ class _Demand:
 def propose(view: RingView) -> Proposal:
     """Return the smallest token timeout that covers the measured delays."""
     current = round(view.configured_token * 1000)
-    if view.late and view.minutes < ENOUGH:
-        text = f"this node has only {view.minutes} min of measurements, and a proposal needs {ENOUGH} min"
+    if view.late and view.minutes < MIN_MEASURED_MINUTES:
+        text = f"this node has only {view.minutes} min of measurements, and a proposal needs {MIN_MEASURED_MINUTES} min"
         return Proposal(current, _RETRANSMITS, round(view.token * 1000), current, (text,))
     nodes = max(2, len(view.names))
     # Without scheduling delay data, assume a busy host that needs a longer timeout.
-    least = (CALM if view.late else SAFE) / 1000
+    least = (FAST_TOKEN_MS if view.late else SAFE_TOKEN_MS) / 1000
     loss = max([link.loss or 0.0 for link in view.links], default=0.0)
     retransmits = _retransmits(loss)
     demands = [*_demands(view, nodes)]
@@ -93,9 +93,9 @@ def _demands(view: RingView, nodes: int) -> Iterator[_Demand]:
     if view.stalls and view.stalls.longest:
         need = view.stalls.longest * _STALL_MARGIN
         text = f"this node once stalled for {view.stalls.longest:.1f} s ({view.stalls.cause})"
-        if need > MOST:
-            text += f"; no timeout below {MOST:.0f} s covers that: fix the cause"
-        yield _Demand(0.0, min(need, MOST), text)
+        if need > MAX_TOKEN_SECONDS:
+            text += f"; no timeout below {MAX_TOKEN_SECONDS:.0f} s covers that: fix the cause"
+        yield _Demand(0.0, min(need, MAX_TOKEN_SECONDS), text)
     measured = [link for link in view.links if link.latency]
     if measured:
         average = _AVERAGE_ROUNDS * nodes / 2 * max(link.latency or 0.0 for link in measured)

@@ -133,7 +133,7 @@ class RingView:
         going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
         return self.votes.total - going >= self.votes.quorum
 
-    def state_in_short(self) -> tuple[object, ...]:
+    def change_key(self) -> tuple[object, ...]:
         """Return a key for detecting significant changes, which ignores the constantly changing statistics."""
         return self.members, self.votes, self.membership, [link.connected for link in self.links]
 
@@ -158,7 +158,7 @@ def listed_nodes(config: Maps) -> dict[int, ListedNode]:
     return found
 
 
-def shut_out_among(nodes: Mapping[int, ListedNode], stats: Maps) -> tuple[str, ...]:
+def parse_excluded_nodes(nodes: Mapping[int, ListedNode], stats: Maps) -> tuple[str, ...]:
     """Return the names of the nodes that keep failing to join. Corosync does not report them."""
     numbers = str(stats.get(SHUT_OUT, "")).split()
     return tuple(node.name for number, node in nodes.items() if str(number) in numbers)
@@ -198,7 +198,9 @@ def view(
         configured_token=_number(config, "totem.token", 3000) / 1000,
         coefficient=_number(config, "totem.token_coefficient", 650) / 1000,
         members=tuple(sorted(joined)),
-        links=tuple(_measured(link, stats) for node in sorted(links) if node != here for link in links[node]),
+        links=tuple(
+            _add_link_statistics(link, stats) for node in sorted(links) if node != here for link in links[node]
+        ),
         stalls=_stalls(stats),
         ignored={k.rsplit(".", 1)[1]: _number(stats, k) for k in sorted(stats) if k.startswith(_IGNORED)},
         late=_number(stats, "stats.hashell.late_us") / 1e6,
@@ -219,7 +221,7 @@ def view(
             if key.startswith("nodelist.node.") and key.endswith(".nodeid") and isinstance(nodeid, int)
             if config.get(f"{key.removesuffix('nodeid')}only_ring") == "yes"
         },
-        shut_out=shut_out_among(nodes, stats),
+        shut_out=parse_excluded_nodes(nodes, stats),
         membership=build_membership(config, stats, has_enough_votes=votes is not None and votes.total >= votes.quorum),
         rejecting=tuple(str(stats[_REJECTING]).split()) if _REJECTING in stats else None,
         addresses={nodeid: " ".join(node.addresses) for nodeid, node in nodes.items()},
@@ -238,7 +240,7 @@ def _stalls(stats: Maps) -> Stalls | None:
     return Stalls(_number(stats, prefix + "count"), longest, last, since, str(stats.get(prefix + "cause", "")))
 
 
-def _measured(link: LinkView, stats: Maps) -> LinkView:
+def _add_link_statistics(link: LinkView, stats: Maps) -> LinkView:
     prefix = f"stats.knet.node{link.node}.link{link.number}."
     if prefix + "connected" not in stats:
         return link

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from hashell.model.dates import DateTime
 
 
-def afterwards(cib: _Element, now: DateTime | None = None) -> _Element:
+def cib_after_transition(cib: _Element, now: DateTime | None = None) -> _Element:
     """Return a copy of `cib` after its next transition, assuming that every action succeeds.
 
     `now` is the effective date, by default the current time. Raises HashellError if the scheduler rejects the CIB.
@@ -28,11 +28,11 @@ def afterwards(cib: _Element, now: DateTime | None = None) -> _Element:
     simulation.decide()
     deleted = {leaf.id for top in simulation.model.resources for leaf in top.leaves() if leaf.removed and leaf.managed}
     simulation.execute()
-    _forget(simulation.cib, deleted)
+    _erase_deleted_history(simulation.cib, deleted)
     return simulation.cib
 
 
-def _forget(cib: _Element, deleted: Collection[str]) -> None:
+def _erase_deleted_history(cib: _Element, deleted: Collection[str]) -> None:
     """Erase the history of deleted resources that have stopped, as nodes do, so that deleted fence devices do not
     count.
     """

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import bared
+from hashell.client.fencereach import fencing_gap_warnings
 from hashell.model.ids import base_name
-from hashell.model.threeway import same
+from hashell.model.threeway import are_elements_equal
 from hashell.model.values import is_true
-from hashell.status.simulation.forgiven import members, plan_in_the_end
-from hashell.status.simulation.leaving import disconnected
-from hashell.status.simulation.plans import Plan, plan_of, taken_over
-from hashell.status.simulation.served import unserved
+from hashell.status.simulation.forgiven import members, plan_after_cleanup
+from hashell.status.simulation.leaving import describe_disconnect_risk
+from hashell.status.simulation.plans import Plan, plan_of, reclassify_failovers
+from hashell.status.simulation.served import find_affected_services
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -50,46 +50,48 @@ def effects(
     the ids of lost nodes whose leases have expired. `whole` disables truncation. Raises HashellError if the scheduler
     rejects the CIB.
     """
-    is_edited = not same(present.find("configuration"), wanted.find("configuration"))
-    plan = plan_in_the_end if is_edited else plan_of  # only configuration changes clear failures
+    is_edited = not are_elements_equal(present.find("configuration"), wanted.find("configuration"))
+    plan = plan_after_cleanup if is_edited else plan_of  # only configuration changes clear failures
     after = plan(wanted, silent)
     changes, fenced = after.possible, after.fencing
     if changes or fenced:
         before = plan(present, silent)
         known = {_key(change) for change in before.possible}
-        changes = taken_over([change for change in changes if _key(change) not in known], present)
+        changes = reclassify_failovers([change for change in changes if _key(change) not in known], present)
         fenced = {node: why for node, why in fenced.items() if node not in before.fencing}
     own = members(wanted, subject) if subject else set()
     theirs = {change.kind for change in changes if base_name(change.id) in own}
     quorum_lost = is_true(present.get("have-quorum")) and not is_true(wanted.get("have-quorum"))
     said = ["quorum is lost"] if quorum_lost else []
-    said += [warning.message for warning in bared(present, wanted)]
-    said += filter(None, [disconnected(present, wanted)])
+    said += [warning.message for warning in fencing_gap_warnings(present, wanted)]
+    said += filter(None, [describe_disconnect_risk(present, wanted)])
     said += [f"{node} is fenced: {why}" for node, why in fenced.items()]
-    said += _noticed(present, wanted, Plan((), tuple(changes)))
-    for names, kind, place, mine in _together(changes, own):
+    said += _client_visible_effects(present, wanted, Plan((), tuple(changes)))
+    for names, kind, place, mine in _group_changes(changes, own):
         if mine and kind in asked:
             continue
         text = _TEXTS[kind][len(names) > 1].format(**place)
-        said.append(f"{listed(names, whole)} {text}{', too' if not mine and kind in theirs else ''}")
+        said.append(f"{format_name_list(names, whole)} {text}{', too' if not mine and kind in theirs else ''}")
     more = len(said) - _SENTENCES
     return said if more <= 1 or whole else [*said[:_SENTENCES], f"and {more} more changes"]
 
 
-def unmoved(present: _Element) -> list[str]:
+def describe_no_effects(present: _Element) -> list[str]:
     """Return the message for a change without effects. Without quorum, it covers only the local partition."""
     return ["no service stops or moves" + " in this partition" * (present.get("have-quorum") == "0")]
 
 
-def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
+def _client_visible_effects(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
     """Yield the effects that clients notice: outages and interruptions of services with an IP address."""
-    sides = unserved(present, wanted, plan.stopped, plan.disturbed)
+    sides = find_affected_services(present, wanted, plan.stopped, plan.disturbed)
     for services, what in zip(sides, ("no longer served", "briefly interrupted")):
         if known := [service for service in services if "(" in service]:
-            yield f"{listed(known)} {'is' if len(known) == 1 else 'are'} {what}"
+            yield f"{format_name_list(known)} {'is' if len(known) == 1 else 'are'} {what}"
 
 
-def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:
+def _group_changes(
+    changes: list[ResourceChange], own: set[str]
+) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:
     """Group similar changes, ordered with the subject's own first, and otherwise from stops to starts."""
     order = list(_TEXTS)
     groups: dict[tuple[bool, str, str, str], list[str]] = {}
@@ -104,7 +106,7 @@ def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[li
         yield list(dict.fromkeys(groups[mine, kind, at, to])), kind, {"at": at, "to": to}, mine
 
 
-def listed(names: list[str], whole: bool = False) -> str:
+def format_name_list(names: list[str], whole: bool = False) -> str:
     """Join names as in `ip, www and db`, truncating a long list unless `whole` is set."""
     shown = names if whole or len(names) <= _NAMES + 1 else [*names[:_NAMES], f"{len(names) - _NAMES} more"]
     return " and ".join(filter(None, (", ".join(shown[:-1]), shown[-1])))

@@ -123,7 +123,7 @@ class Executor:
         failure = self._failure(primitive, name, operation, interval or "0", node)
         if failure is not None:
             named = failure.operation.removesuffix(f"_{operation}_{interval or '0'}")
-            self._pretend(failure, action, named, operation, interval or "0", node)
+            self._simulate_failure(failure, action, named, operation, interval or "0", node)
         rc = target_rc if failure is None else failure.rc
         done = Operation(
             primitive.get("id") or name,
@@ -143,7 +143,7 @@ class Executor:
         matching = (f for f in self.failures if f.node.lower() == node.lower() and f.operation in keys)
         return next(matching, None)
 
-    def _pretend(
+    def _simulate_failure(
         self, failure: FailSpec, action: _Element, name: str, operation: str, interval: str, node: str
     ) -> None:
         """Update fail counts for a simulated failure and abort the transition, so that only top-priority actions still

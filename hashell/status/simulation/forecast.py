@@ -15,13 +15,13 @@ from lxml import etree
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
-from hashell.status.live.frames import ring_in
+from hashell.status.live.frames import decode_ring
 from hashell.status.ring.view import RingView
-from hashell.status.simulation.afterwards import afterwards
-from hashell.status.simulation.forgiven import decided_in_the_end
-from hashell.status.simulation.plans import BLOCKED, plan_from, summary_of, taken_over
+from hashell.status.simulation.afterwards import cib_after_transition
+from hashell.status.simulation.forgiven import schedule_after_cleanup
+from hashell.status.simulation.plans import BLOCKED, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.record import as_if_up
-from hashell.status.simulation.sequence import in_sequence
+from hashell.status.simulation.sequence import sort_by_start_order
 from hashell.status.simulation.survive import Survival, rank
 from hashell.status.simulation.survivetext import table_lines
 from hashell.status.times import host_now
@@ -107,11 +107,11 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
     if cib.find("status/node_state") is None:
         cib, imagined = as_if_up(cib)
     try:
-        working_set = decided_in_the_end(cib, silent)
+        working_set = schedule_after_cleanup(cib, silent)
     except HashellError as error:
         return Forecast(problem=error.diagnostics[0].text())
     plan = plan_from(working_set)
-    plan = plan._replace(changes=tuple(taken_over(in_sequence(working_set, plan.changes), cib)))
+    plan = plan._replace(changes=tuple(reclassify_failovers(sort_by_start_order(working_set, plan.changes), cib)))
     steps = plan.steps()
     return Forecast(
         plan.summary(),
@@ -125,18 +125,18 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
     )
 
 
-def losses_of(cib: etree._Element, ring: RingView | None = None) -> list[str]:
+def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[str]:
     """Return a table of the effects of losing each node, starting from the state after the CIB's own transition."""
     if cib.find("status/node_state") is None:
         cib, _ = as_if_up(cib)
-    survival = Survival(afterwards(cib), 1, host_now(), ring)
+    survival = Survival(cib_after_transition(cib), 1, host_now(), ring)
     survival.losses = [loss for loss in survival.losses if loss.nodes]
     return table_lines(survival, rank(list(survival.outcomes())), _WIDTH)
 
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
     """Return the JSON-serializable result of a front end's query."""
-    return asdict(forecast_of(cib, silent)) if question == "plan" else losses_of(cib, ring)
+    return asdict(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
 
 
 def serve() -> None:
@@ -144,7 +144,7 @@ def serve() -> None:
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)
-        cib, ring = parse(source.read(asked["length"])), ring_in(parse(asked["votes"]))
+        cib, ring = parse(source.read(asked["length"])), decode_ring(parse(asked["votes"]))
         found = answer(asked["question"], cib, asked["silent"], ring)
         target.write(json.dumps(found).encode() + b"\n")
         target.flush()

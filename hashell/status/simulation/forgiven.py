@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.model.coverage.nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.values import is_true
-from hashell.status.simulation.plans import Plan, decision_of, plan_from
+from hashell.status.simulation.plans import Plan, plan_from, schedule_cib
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -65,10 +65,10 @@ def _restore_member_entries(cib: _Element) -> _Element:
     return cib
 
 
-def decided_in_the_end(cib: _Element, silent: Collection[int]) -> WorkingSet:
+def schedule_after_cleanup(cib: _Element, silent: Collection[int]) -> WorkingSet:
     """Run the scheduler, and run it again without the failures that the first transition would clear."""
     cib = _restore_member_entries(cib)
-    working_set = decision_of(cib, silent).working_set
+    working_set = schedule_cib(cib, silent).working_set
     void = {
         (a.rsc.id.partition(":")[0], a.node.name)
         for a in working_set.actions
@@ -78,9 +78,9 @@ def decided_in_the_end(cib: _Element, silent: Collection[int]) -> WorkingSet:
         return working_set
     for resource, node in sorted(void):
         cib = without_failures(cib, resource, node)
-    return decision_of(cib, silent).working_set
+    return schedule_cib(cib, silent).working_set
 
 
-def plan_in_the_end(cib: _Element, silent: Collection[int] = ()) -> Plan:
+def plan_after_cleanup(cib: _Element, silent: Collection[int] = ()) -> Plan:
     """Return the plan that applies once failures made obsolete by a configuration change are cleared."""
-    return plan_from(decided_in_the_end(cib, silent))
+    return plan_from(schedule_after_cleanup(cib, silent))

@@ -31,7 +31,9 @@ if TYPE_CHECKING:
     from hashell.status.simulation.events import Injection, Injections
 
 
-def injected(cib: _Element, changes: Injections, refuse: Callable[[str], None]) -> tuple[_Element, list[str]]:
+def copy_with_injections(
+    cib: _Element, changes: Injections, refuse: Callable[[str], None]
+) -> tuple[_Element, list[str]]:
     """Return a copy of the CIB with `changes` applied, and a description of each. Errors are passed to `refuse`."""
     merged, now = deepcopy(cib), host_now()
     ws = new_working_set(deepcopy(cib), now=now)

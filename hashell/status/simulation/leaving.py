@@ -8,15 +8,15 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencereach import bared
-from hashell.client.histories import check_nothing_left, places_of
+from hashell.client.fencereach import fencing_gap_warnings
+from hashell.client.histories import check_nothing_left, find_histories
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import begin_node_attribute, node_attribute
+from hashell.grammar.edit.nodes import enable_node_attribute, node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
-from hashell.model.nodekinds import NodeKind, has_resting_remote_node, remote_nodes
+from hashell.model.nodekinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.values import is_true
-from hashell.status.simulation.plans import decision_of, plan_of
+from hashell.status.simulation.plans import plan_of, schedule_cib
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, compare, place, places
 
@@ -25,7 +25,7 @@ _SHOWN = 6  # maximum number of resources named
 
 
 @dataclass(frozen=True)
-class Leaving:
+class PredictedOutage:
     """The nodes taken out of service, and the resources that no remaining node would run."""
 
     nodes: Sequence[str]
@@ -43,48 +43,52 @@ class Leaving:
         return f"no other node is left for {named}" if named else ""
 
 
-def stopping(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> Leaving:
+def predict_stop_outage(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> PredictedOutage:
     """Predict the outage from stopping `nodes`."""
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
-    return Leaving(nodes, _lost(cib, after), quorum_lost)
+    return PredictedOutage(nodes, _find_stopped_resources(cib, after), quorum_lost)
 
 
-def kept_on(cib: Element, nodes: Collection[str]) -> list[str]:
+def find_unmanaged_on(cib: Element, nodes: Collection[str]) -> list[str]:
     """Return the unmanaged resources that would keep running on `nodes` after the cluster stops there."""
-    leaves = (leaf for top in decision_of(cib).working_set.resources for leaf in top.leaves())
+    leaves = (leaf for top in schedule_cib(cib).working_set.resources for leaf in top.leaves())
     kept = (leaf for leaf in leaves if not leaf.managed and not leaf.fence_device)
     return list(dict.fromkeys(leaf.display_id() for leaf in kept if any(n.name in nodes for n in leaf.active_nodes)))
 
 
-def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
+def find_duplicated_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
     """Return the resources that would run twice if `nodes` stopped while in maintenance with fencing disabled."""
-    present = decision_of(cib).working_set
+    present = schedule_cib(cib).working_set
     if present.fencing_enabled or present.in_maintenance:
         return []
-    return kept_on(cib, [node.name for node in present.nodes if node.name in nodes and node.maintenance])
+    return find_unmanaged_on(cib, [node.name for node in present.nodes if node.name in nodes and node.maintenance])
 
 
-def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
+def find_fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
     """Return the nodes that a stop would get fenced, because it ends their transient maintenance."""
-    if decision_of(cib).working_set.in_maintenance:
+    if schedule_cib(cib).working_set.in_maintenance:
         return []
     pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")
     resting = (next(pair.iterancestors("node_state")).get("uname", "") for pair in pairs if is_true(pair.get("value")))
-    return [name for name in resting if name in nodes and not _rests_for_good(Cib(cib), name) and kept_on(cib, [name])]
+    return [
+        name
+        for name in resting
+        if name in nodes and not _has_permanent_maintenance(Cib(cib), name) and find_unmanaged_on(cib, [name])
+    ]
 
 
-def _rests_for_good(cib: Cib, node: str) -> bool:
+def _has_permanent_maintenance(cib: Cib, node: str) -> bool:
     """Return whether the node has a permanent maintenance attribute. A deleted remote node has none."""
     return cib.find_node(node) is not None and is_true(node_attribute(cib, node, "maintenance"))
 
 
-def left_running(cib: Element, nodes: Collection[str]) -> str:
+def describe_left_running(cib: Element, nodes: Collection[str]) -> str:
     """Describe the risk from resources left running on stopped `nodes`, without a final period, or return ""."""
-    if doubled := freed_by_stop(cib, nodes):
+    if doubled := find_duplicated_by_stop(cib, nodes):
         return f"{' '.join(doubled)} would keep running in maintenance and, without fencing, also be started elsewhere"
-    if fenced := fenced_by_stop(cib, nodes):
+    if fenced := find_fenced_by_stop(cib, nodes):
         return (
             f"{fenced[0]} would be fenced: stopping it ends its transient maintenance while resources still run "
             f"there; `node maintenance {fenced[0]}` makes it permanent"
@@ -92,33 +96,35 @@ def left_running(cib: Element, nodes: Collection[str]) -> str:
     return ""
 
 
-def disconnected(cib: Element, after: Element) -> str:
+def describe_disconnect_risk(cib: Element, after: Element) -> str:
     """Describe the risk from resources left running on remote nodes whose connection a change stops, or return ""."""
-    if not has_resting_remote_node(after):
+    if not has_remote_node_in_maintenance(after):
         return ""
     ending = {*plan_of(after).stopped} - {*plan_of(cib).stopped}
     remote = (node for node in remote_nodes(Cib(cib).configuration) if node.kind is NodeKind.REMOTE)
     names = [node.name for node in remote if node.resource in ending]
-    return left_running(after, names) if names else ""
+    return describe_left_running(after, names) if names else ""
 
 
-def left_by_stop(cib: Element, nodes: Collection[str]) -> str:
+def describe_stop_risk(cib: Element, nodes: Collection[str]) -> str:
     """Describe the risk from resources left running on stopped `nodes` or on remote nodes that depend on them."""
-    if (harm := left_running(cib, nodes)) or not has_resting_remote_node(cib):
+    if (harm := describe_left_running(cib, nodes)) or not has_remote_node_in_maintenance(cib):
         return harm
-    return disconnected(cib, _emptied(cib, [name for name in nodes if Cib(cib).find_node(name) is not None]))
+    return describe_disconnect_risk(
+        cib, _with_standby(cib, [name for name in nodes if Cib(cib).find_node(name) is not None])
+    )
 
 
-def bared_by_stop(cib: Element, nodes: Collection[str]) -> list[Warned]:
+def fencing_warnings_for_stop(cib: Element, nodes: Collection[str]) -> list[Warned]:
     """Return a warning for each node that becomes unfenceable when `nodes` stop."""
     hint = f"that lasts until {' '.join(nodes)} {'is' if len(nodes) == 1 else 'are'} back"
-    return [Warned(message=each.message, hint=hint) for each in bared(cib, as_if_down(cib, nodes))]
+    return [Warned(message=each.message, hint=hint) for each in fencing_gap_warnings(cib, as_if_down(cib, nodes))]
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:
     """Raise HashellError if resources would keep running on a node that is about to be stopped and removed."""
     check_nothing_left(cib, node)
-    if kept := kept_on(cib, [node]):
+    if kept := find_unmanaged_on(cib, [node]):
         raise failed(
             f"{' '.join(kept)} would keep running on {node} and also be started elsewhere",
             "make them managed first: `status` shows how",
@@ -126,7 +132,7 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
         )
 
 
-def unseen(cib: Element, nodes: Sequence[str], then: str = "those resources will stop") -> str:
+def describe_partition_risk(cib: Element, nodes: Sequence[str], then: str = "those resources will stop") -> str:
     """Return a warning that unreachable `nodes` may be active in another partition, or "" if this one has quorum.
 
     `then` describes the consequence if they are.
@@ -138,32 +144,32 @@ def unseen(cib: Element, nodes: Sequence[str], then: str = "those resources will
     return f"{' '.join(away)} may be running resources, as this partition has no quorum: check there first, or {then}"
 
 
-def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:
+def predict_standby_outage(cib: Element, nodes: Sequence[str]) -> PredictedOutage:
     """Predict the outage from putting `nodes` in standby."""
-    return Leaving(nodes, _lost(cib, _emptied(cib, nodes)))
+    return PredictedOutage(nodes, _find_stopped_resources(cib, _with_standby(cib, nodes)))
 
 
-def _emptied(cib: Element, nodes: Collection[str]) -> Element:
+def _with_standby(cib: Element, nodes: Collection[str]) -> Element:
     after = Cib(deepcopy(cib))
     for name in nodes:
-        begin_node_attribute(after, name, "standby")
+        enable_node_attribute(after, name, "standby")
     return after.root
 
 
-def changed(cib: Element, edit: Callable[[Cib], object]) -> Leaving:
+def predict_edit_outage(cib: Element, edit: Callable[[Cib], object]) -> PredictedOutage:
     """Predict the outage from applying `edit` to a copy of `cib`."""
     after = Cib(deepcopy(cib))
     edit(after)
-    return Leaving((), _lost(cib, after.root))
+    return PredictedOutage((), _find_stopped_resources(cib, after.root))
 
 
-def _lost(before: Element, after: Element) -> list[str]:
+def _find_stopped_resources(before: Element, after: Element) -> list[str]:
     """Return the resources that run (or will start) with the CIB `before` and nowhere with `after`.
 
     Fence devices are excluded, as are unmanaged resources, which keep running.
     """
-    present, outcome = decision_of(before).working_set, Outcome(Loss())
-    compare(places(present), places(decision_of(after).working_set), outcome)
+    present, outcome = schedule_cib(before).working_set, Outcome(Loss())
+    compare(places(present), places(schedule_cib(after).working_set), outcome)
     services = {
         name
         for top in present.resources
@@ -175,7 +181,7 @@ def _lost(before: Element, after: Element) -> list[str]:
 
 
 @dataclass(frozen=True)
-class Freed:
+class DeferredActions:
     """The disruptive actions that follow when maintenance ends."""
 
     fenced: Sequence[str]  #: nodes
@@ -183,27 +189,27 @@ class Freed:
     doubled: Sequence[str]  # resources that start although an unfenced offline node may still run them
 
 
-def set_free(cib: Element, after: Element) -> Freed:
+def predict_maintenance_end(cib: Element, after: Element) -> DeferredActions:
     """Predict the disruptive actions if maintenance ends between `cib` and `after`.
 
     Without quorum, only the stops happen immediately; the rest follows when quorum returns.
     """
-    if _left_alone(cib) <= _left_alone(after):
-        return Freed((), (), ())
+    if _find_unmanaged(cib) <= _find_unmanaged(after):
+        return DeferredActions((), (), ())
     now, then = plan_of(cib), plan_of(after)
     stopped = [name for name in then.stopped if name not in now.stopped]
     if cib.get("have-quorum") == "0":
         now, then = plan_of(_with_quorum(cib)), plan_of(_with_quorum(after))
-    left = {each.agent.id for each in places_of(cib, "", "") if each.left and each.node not in then.fencing}
+    left = {each.agent.id for each in find_histories(cib, "", "") if each.left and each.node not in then.fencing}
     started = (each.id for each in then.possible if each.kind in ("Start", "Move") and each not in now.changes)
-    return Freed(
+    return DeferredActions(
         [node for node in then.fencing if node not in now.fencing], stopped, [id for id in started if id in left]
     )
 
 
-def _left_alone(cib: Element) -> set[tuple[str, str]]:
+def _find_unmanaged(cib: Element) -> set[tuple[str, str]]:
     """Return (kind, name) for the cluster, nodes and resources that are effectively unmanaged or in maintenance."""
-    present = decision_of(cib).working_set
+    present = schedule_cib(cib).working_set
     leaves = (leaf for top in present.resources for leaf in top.leaves())
     found = {("resource", leaf.display_id()) for leaf in leaves if not leaf.managed or leaf.maintenance}
     found |= {("node", node.name) for node in present.nodes if node.maintenance}

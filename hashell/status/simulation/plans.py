@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
-from hashell.client.fencereach import lacks_at
-from hashell.model.coverage import Questions
+from hashell.client.fencereach import find_fencing_gaps_at
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.coverage.nodes import is_member
 from hashell.model.ids import base_name
 from hashell.model.values import is_true
@@ -18,8 +18,8 @@ from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.changes import ResourceChange, resource_changes
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.overwritten import recall_starts
-from hashell.status.simulation.summary import CANNOT, NodeAction, node_actions
+from hashell.status.overwritten import restore_start_records
+from hashell.status.simulation.summary import CANNOT_FENCE, NodeAction, node_actions
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class Plan(NamedTuple):
     @property
     def condemned(self) -> dict[str, str]:
         """The reason for fencing, by the name of each node that needs it, even if no device can fence it."""
-        return {action.node: action.reason for action in self.nodes if action.fences or action.task == CANNOT}
+        return {action.node: action.reason for action in self.nodes if action.fences or action.task == CANNOT_FENCE}
 
     @property
     def possible(self) -> list[ResourceChange]:
@@ -78,7 +78,7 @@ class Plan(NamedTuple):
 
     def told(self) -> list[ResourceChange]:
         """Return the resource changes with the most disruptive first."""
-        return sorted(self.changes, key=lambda change: _ORDER.index(_word(change)))
+        return sorted(self.changes, key=lambda change: _ORDER.index(_summary_category(change)))
 
     def summary(self) -> str:
         """Return the step counts, such as `stops 1, moves 2, restarts 0, starts 3`."""
@@ -87,7 +87,7 @@ class Plan(NamedTuple):
     def steps(self) -> list[Step]:
         """Return all steps: node actions first, then resource changes with the most disruptive first."""
         nodes = [Step(str(one), "FENCES" if one.fences else "", one.node) for one in self.nodes]
-        return [*nodes, *(Step(str(one), _word(one), base_name(one.id)) for one in self.told())]
+        return [*nodes, *(Step(str(one), _summary_category(one), base_name(one.id)) for one in self.told())]
 
     def lines(self) -> list[str]:
         return [self.summary(), *(f"  {step.text}" for step in self.steps())]
@@ -100,7 +100,7 @@ def summary_of(counted: Iterable[str]) -> str:
     return ", ".join(f"{word} {counts[word]}" for word in words)
 
 
-def taken_over(changes: Iterable[ResourceChange], cib: etree._Element) -> list[ResourceChange]:
+def reclassify_failovers(changes: Iterable[ResourceChange], cib: etree._Element) -> list[ResourceChange]:
     """Reclassify moves and recoveries from lost nodes as starts, because those resources are already down."""
     members = (state for state in cib.iterfind("status/node_state") if not is_true(state.get("remote_node")))
     lost = {state.get("uname") for state in members if not is_member(state)}
@@ -108,11 +108,11 @@ def taken_over(changes: Iterable[ResourceChange], cib: etree._Element) -> list[R
     return [each._replace(kind="Start") if each.kind in moved and each.origin in lost else each for each in changes]
 
 
-def _word(change: ResourceChange) -> str:
+def _summary_category(change: ResourceChange) -> str:
     return BLOCKED if change.blocked else _COUNTED.get(change.kind, "other changes")
 
 
-def decision_of(
+def schedule_cib(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = False, utilization: bool = False
 ) -> Schedule:
     """Run the scheduler on a copy of `cib` at the current time.
@@ -122,15 +122,15 @@ def decision_of(
     """
     newest = copy.deepcopy(cib)
     if silent is not None:
-        Questions().prepare(newest, silent)
-        recall_starts(newest, ("demote",))  # the DC waits for the result; after a stop, nothing is left to plan
+        SchedulerInputPreparer().prepare(newest, silent)
+        restore_start_records(newest, ("demote",))  # the DC waits for the result; after a stop, nothing is left to plan
     upgrade(newest)
     return schedule(newest, now=host_now(), output_scores=scores, show_utilization=utilization)
 
 
 def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
-    """Return the plan for a CIB with a status section. `silent` is as in `decision_of`."""
-    return plan_from(decision_of(cib, silent).working_set)
+    """Return the plan for a CIB with a status section. `silent` is as in `schedule_cib`."""
+    return plan_from(schedule_cib(cib, silent).working_set)
 
 
 def plan_from(working_set: WorkingSet) -> Plan:
@@ -140,16 +140,16 @@ def plan_from(working_set: WorkingSet) -> Plan:
         change._replace(reason="as it is deleted") if change.kind == "Stop" and change.id in deleted else change
         for change in resource_changes(working_set)
     ]
-    return _possible(Plan(tuple(node_actions(working_set)), tuple(changes)), working_set)
+    return _block_unfenceable(Plan(tuple(node_actions(working_set)), tuple(changes)), working_set)
 
 
-def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
+def _block_unfenceable(plan: Plan, working_set: WorkingSet) -> Plan:
     """Mark actions as blocked if no device can fence their node. The scheduler does not check device targets."""
     cib = working_set.cib
-    lacking = lacks_at(cib, working_set.now.epoch()) if plan.fencing else {}
+    lacking = find_fencing_gaps_at(cib, working_set.now.epoch()) if plan.fencing else {}
     why = {node: lack for node, lack in lacking.items() if node in plan.fencing}
     nodes = [
-        one._replace(task=CANNOT, reason=f"{one.reason}; {why[one.node]}") if one.node in why else one
+        one._replace(task=CANNOT_FENCE, reason=f"{one.reason}; {why[one.node]}") if one.node in why else one
         for one in plan.nodes
     ]
     changes = [
@@ -161,13 +161,13 @@ def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
     return Plan(tuple(nodes), tuple(changes))
 
 
-def drawing_of(question: etree._Element) -> str:
+def transition_dot(question: etree._Element) -> str:
     """Return the transition graph for a scheduler input in Graphviz format."""
-    return build_dot(decision_of(question, None).working_set)
+    return build_dot(schedule_cib(question, None).working_set)
 
 
 def score_lines(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = True, utilization: bool = False
 ) -> list[str]:
-    """Return a CIB's assignment scores or remaining node capacities as lines. `silent` is as in `decision_of`."""
-    return list(decision_of(cib, silent, scores=scores, utilization=utilization).scores)
+    """Return a CIB's assignment scores or remaining node capacities as lines. `silent` is as in `schedule_cib`."""
+    return list(schedule_cib(cib, silent, scores=scores, utilization=utilization).scores)

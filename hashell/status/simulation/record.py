@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _USUAL_INTERVAL = 10_000
 _NOT_IN_ID = re.compile(r"[^\w.\-:]", re.ASCII)
 # The node names assumed for a configuration that has no nodes.
-IMAGINED = ("node1", "node2")
+PLACEHOLDER_NODES = ("node1", "node2")
 
 
 def as_if_up(cib: _Element, names: Collection[str] = ()) -> tuple[_Element, tuple[str, ...]]:
@@ -38,7 +38,7 @@ def as_if_up(cib: _Element, names: Collection[str] = ()) -> tuple[_Element, tupl
     """
     result = deepcopy(cib)
     nodes = [node for node in result.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
-    known = [node.get("uname") or "" for node in nodes] or IMAGINED
+    known = [node.get("uname") or "" for node in nodes] or PLACEHOLDER_NODES
     members = {state.get("uname") or "" for state in result.iterfind("status/node_state") if is_member(state)}
     started = tuple(name for name in names or known if name not in members)
     recorder = Recorder(result, host_now().epoch(), new_nodes=not nodes)

@@ -91,23 +91,23 @@ class Simulation:
         """Unpack the input, show its status and apply the injections. Raises HashellError if the CIB is too old."""
         request = self.request
         last = not (request.keep or request.execute or request.injections)
-        self._model = self._unpacked(self.cib if last and request.silent is None else self._question())
+        self._model = self._unpack(self.cib if last and request.silent is None else self._scheduler_input())
         if not request.quiet:
             self._show_status(self._model, "Current cluster status", pending=True)
         if request.injections:
             self._inject(self._model)
-            self._model = self._unpacked(self._question())
+            self._model = self._unpack(self._scheduler_input())
         if not self._model.accepted:
             raise HashellError(*self._model.messages, exit_code=ExitCode.OLD)
 
-    def _question(self) -> _Element:
+    def _scheduler_input(self) -> _Element:
         """Return a copy of the CIB as scheduler input, prepared for leases as the DC would if `silent` is set."""
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
-            from hashell.model.coverage import Questions
+            from hashell.model.coverage import SchedulerInputPreparer
 
             states = [state for state in cib.iterfind("status/node_state") if state.get("uname") in silent]
-            Questions().prepare(cib, {integer_of(state, "id") for state in states})
+            SchedulerInputPreparer().prepare(cib, {integer_of(state, "id") for state in states})
         return cib
 
     def _inject(self, ws: WorkingSet) -> None:
@@ -186,7 +186,7 @@ class Simulation:
             texts.insert(len(texts) if started else 0, verdict)
         for write, text in texts:
             write(text)
-        revised = self._unpacked(deepcopy(self.cib) if self.request.keep else self.cib)
+        revised = self._unpack(deepcopy(self.cib) if self.request.keep else self.cib)
         if not self.request.quiet:
             out = Outline()
             out.blank()
@@ -194,7 +194,7 @@ class Simulation:
             self.write(str(out))
         return complete
 
-    def _unpacked(self, cib: _Element) -> WorkingSet:
+    def _unpack(self, cib: _Element) -> WorkingSet:
         """Unpack `cib` into a new working set. Scheduling it will modify `cib`."""
         ws = new_working_set(cib, now=self._now(), sanitized=self.request.sanitized)
         unpack_cluster(ws)

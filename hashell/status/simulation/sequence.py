@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
 
-def in_sequence(working_set: WorkingSet, changes: Sequence[ResourceChange]) -> tuple[ResourceChange, ...]:
+def sort_by_start_order(working_set: WorkingSet, changes: Sequence[ResourceChange]) -> tuple[ResourceChange, ...]:
     """Sort changes so that each start follows those it depends on. Other changes come first, in their order."""
     starts = {a.rsc.id: a for a in working_set.actions if a.task == "start" and a.rsc is not None and not a.optional}
     places: dict[int, int] = {}

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 
-def unserved(
+def find_affected_services(
     cib: _Element, wanted: _Element, stopped: Collection[str], disturbed: Collection[str]
 ) -> tuple[list[str], list[str]]:
     """Return the services that go down and those that are briefly interrupted, each as in `web (192.0.2.9)`.
@@ -20,13 +20,13 @@ def unserved(
     `cib` and `wanted` are the CIBs before and after the change. `disturbed` lists the resources that stop, move or
     restart, and `stopped` those that stay down. An address also goes down if its resource is given a different one.
     """
-    changed = dict(_readdressed(cib, wanted, {*disturbed} - {*stopped}))
+    changed = dict(_find_replaced_addresses(cib, wanted, {*disturbed} - {*stopped}))
     gone = list(_services(cib, stopped))
     paused = [each for each in _services(cib, disturbed, changed) if each not in gone]
     return [*(f"{old} ({instead})" for old, instead in changed.items()), *gone], paused
 
 
-def _readdressed(cib: _Element, wanted: _Element, names: Collection[str]) -> Iterator[tuple[str, str]]:
+def _find_replaced_addresses(cib: _Element, wanted: _Element, names: Collection[str]) -> Iterator[tuple[str, str]]:
     """Yield each address that is replaced, with a description of its replacement."""
     after = _find_addresses(wanted)
     kept = {*after.values()}

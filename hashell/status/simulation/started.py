@@ -14,8 +14,8 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.values import set_option
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
-from hashell.status.simulation.afterwards import afterwards
-from hashell.status.simulation.record import IMAGINED, Recorder, as_if_up
+from hashell.status.simulation.afterwards import cib_after_transition
+from hashell.status.simulation.record import PLACEHOLDER_NODES, Recorder, as_if_up
 from hashell.status.times import host_now
 
 
@@ -30,7 +30,7 @@ def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[
     for primitive in cib.iterfind("configuration/resources//clone//primitive"):
         for name in names:
             recorder.set_attribute(name, f"master-{primitive.get('id')}", "10")
-    return afterwards(cib), names
+    return cib_after_transition(cib), names
 
 
 def _add_nodes(cib: etree._Element) -> None:
@@ -43,5 +43,5 @@ def _add_nodes(cib: etree._Element) -> None:
     wanted |= {test.get("value") for test in cib.iterfind(f"{locations}//expression[@attribute='#uname']")}
     for name in sorted(name for name in wanted - known if name):
         etree.SubElement(nodes, "node", id=str(len(nodes) + 1), uname=name)
-    for name in IMAGINED[len(nodes) :]:
+    for name in PLACEHOLDER_NODES[len(nodes) :]:
         etree.SubElement(nodes, "node", id=str(len(nodes) + 1), uname=name)

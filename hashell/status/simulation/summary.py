@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 # The task for fencing that the scheduler requires but no device can perform.
-CANNOT = "Cannot fence"
+CANNOT_FENCE = "Cannot fence"
 
 
 def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summary") -> None:
@@ -36,7 +36,7 @@ def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summa
 
 
 class NodeAction(NamedTuple):
-    """A scheduled action on a node. `task` is `Shutdown`, `Fence (ACTION)` or `CANNOT`."""
+    """A scheduled action on a node. `task` is `Shutdown`, `Fence (ACTION)` or `CANNOT_FENCE`."""
 
     task: str
     node: str
@@ -46,7 +46,7 @@ class NodeAction(NamedTuple):
     @property
     def fences(self) -> bool:
         """Whether this action fences the node. Unfencing does not count."""
-        return self.task not in ("Shutdown", "Fence (on)", CANNOT)
+        return self.task not in ("Shutdown", "Fence (on)", CANNOT_FENCE)
 
     def __str__(self) -> str:
         where = f" (resource: {self.launcher})" if self.launcher else ""

@@ -13,10 +13,10 @@ from functools import cached_property
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from hashell.client.fencereach import device_users, lacks
+from hashell.client.fencereach import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.changes import resource_changes
@@ -26,7 +26,7 @@ from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.board.build import build_board
-from hashell.status.board.unfenced import doubted_nodes, in_doubt
+from hashell.status.board.unfenced import nodes_with_failed_devices, report_failed_devices
 from hashell.status.simulation.record import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
@@ -127,7 +127,7 @@ class Survival:
         """Yield a failure for each managed instance that runs or will start, except devices and connections."""
         for leaf in self._leaves():
             special = leaf.fence_device or leaf.removed or leaf.is_remote_connection
-            node = at(leaf)
+            node = current_or_planned_node(leaf)
             if node and leaf.managed and not special:
                 yield Loss(resource=leaf.display_id(), node=node)
 
@@ -142,7 +142,7 @@ class Survival:
 
     def doubts(self) -> list[str]:
         """Return warnings about failed fence devices, which the simulation assumes to work."""
-        return [] if self._board is None else [doubt.what for doubt in in_doubt(self._board)]
+        return [] if self._board is None else [doubt.what for doubt in report_failed_devices(self._board)]
 
     def outcomes(self) -> Iterator[Outcome]:
         """Yield the outcome of each fault in `losses`."""
@@ -181,13 +181,13 @@ class Survival:
             ws = self._decide(as_if_down(self.with_loss(loss), fenced))
         outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
         if loss.nodes and self._board is not None:
-            outcome.doubted = sorted(doubted_nodes(self._board).intersection(loss.nodes))
+            outcome.doubted = sorted(nodes_with_failed_devices(self._board).intersection(loss.nodes))
         compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)
-        outcome.restarted = restarted(ws, loss)
+        outcome.restarted = find_restarted(ws, loss)
         return outcome
 
     def _unfenced(self, cib: _Element) -> Collection[str]:
-        return lacks(cib, self._users) if self.usual.have_fencing else self.names
+        return find_fencing_gaps(cib, self._users) if self.usual.have_fencing else self.names
 
     def _without_successors(self, after: Places, unfenced: Collection[str]) -> Places:
         """Return the placement without failover from `unfenced` nodes, which may still run their resources."""
@@ -196,7 +196,11 @@ class Survival:
 
     def _fail(self, recorder: Recorder, loss: Loss) -> None:
         """Record a failed monitor for the resource, preceded by a start if it is not active yet."""
-        rsc = next(leaf for leaf in self._leaves() if leaf.display_id() == loss.resource and at(leaf) == loss.node)
+        rsc = next(
+            leaf
+            for leaf in self._leaves()
+            if leaf.display_id() == loss.resource and current_or_planned_node(leaf) == loss.node
+        )
         resource, only = recorder.lrm_resource(loss.node, None, rsc.id, rsc.xml)
         interval = next((str(ms) for task, ms, _ in configured_ops(rsc) if task == "monitor" and ms), "10000")
         name, written = loss.resource, [f"{loss.resource}_last_failure_0", f"{loss.resource}_monitor_{interval}"]
@@ -230,7 +234,7 @@ class Survival:
 
     def _decide(self, cib: _Element) -> WorkingSet:
         """Run the scheduler on `cib`, modifying it."""
-        Questions().prepare(cib, ())
+        SchedulerInputPreparer().prepare(cib, ())
         ws = new_working_set(cib, now=self.now)
         run(ws)
         return ws
@@ -276,7 +280,7 @@ def place(leaf: Resource) -> str:
     return "" if _blocked(leaf, "start", optional=not runs_there) else name
 
 
-def at(leaf: Resource) -> str:
+def current_or_planned_node(leaf: Resource) -> str:
     """Return the node on which a primitive is active, or else the one on which it will start."""
     return next((node.name for node in leaf.active_nodes if node.online and not node.unclean), "") or place(leaf)
 
@@ -304,7 +308,7 @@ def compare(before: Places, after: Places, outcome: Outcome) -> None:
             outcome.moved.append((unit, ", ".join(gone), ", ".join(come)))
 
 
-def restarted(ws: WorkingSet, loss: Loss) -> list[str]:
+def find_restarted(ws: WorkingSet, loss: Loss) -> list[str]:
     """Return the resources that are restarted in place."""
     kinds = ("Restart", "Recover", "Re-promote")
     found = [change.id for change in resource_changes(ws) if change.kind in kinds and "->" not in change.details]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from hashell.status.jsontoxml import xml_of
+from hashell.status.jsontoxml import json_to_xml
 from hashell.status.simulation.survive import PROMOTED
 
 if TYPE_CHECKING:
@@ -26,12 +26,12 @@ _TAGS = {
 _SHOWN = 6  # maximum number of names per cell
 
 
-def written(survival: Survival, ranked: list[Outcome], form: str) -> str:
+def render_survival(survival: Survival, ranked: list[Outcome], form: str) -> str:
     """Render the analysis. `form` is text, json or xml."""
     if form == "json":
         return json.dumps(table_data(survival, ranked), indent=2, ensure_ascii=False)
     if form == "xml":
-        return xml_of("survival", table_data(survival, ranked), _TAGS)
+        return json_to_xml("survival", table_data(survival, ranked), _TAGS)
     return "\n".join(table_lines(survival, ranked))
 
 
@@ -49,25 +49,25 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
     lines += [f"But {doubt}." for doubt in survival.doubts()]
     if harmful:
         rows = [("", "case", "down", "moved", "restarted", "fewer instances"), *(_row(outcome) for outcome in harmful)]
-        table = _aligned(rows)
-        lines += ["", *(_listed(rows) if width and max(map(len, table)) > width else table)]
+        table = _format_columns(rows)
+        lines += ["", *(_format_vertical(rows) if width and max(map(len, table)) > width else table)]
     if harmless:
         others = "In the other case" if harmless == 1 else f"In the other {harmless} cases"
         nothing = f"{others} nothing" if harmful else "Nothing"
         lines += ["", f"{nothing} has to move: at most the failed resource restarts in place."]
     if harmful:
-        lines += ["", f"Worst: {_words(ranked[-1])}"]
+        lines += ["", f"Worst: {_describe_outcome(ranked[-1])}"]
     return lines
 
 
-def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
+def _format_columns(rows: list[tuple[str, ...]]) -> list[str]:
     """Align rows in columns, omitting empty columns."""
     columns = [column for column in range(len(rows[0])) if column < 2 or any(row[column] != "-" for row in rows[1:])]
     widths = {column: max(len(row[column]) for row in rows) for column in columns}
     return ["  ".join(row[column].ljust(widths[column]) for column in columns).rstrip() for row in rows]
 
 
-def _listed(rows: list[tuple[str, ...]]) -> list[str]:
+def _format_vertical(rows: list[tuple[str, ...]]) -> list[str]:
     """Format rows vertically, with one labelled line per non-empty cell."""
     heads, *cases = rows
     lines = []
@@ -105,7 +105,7 @@ def _names(names: list[str]) -> str:
     return ", ".join(names[:_SHOWN]) + more
 
 
-def _words(outcome: Outcome) -> str:
+def _describe_outcome(outcome: Outcome) -> str:
     parts = []
     if outcome.down:
         parts.append(f"{_names(outcome.down)} would be down")

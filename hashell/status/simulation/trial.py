@@ -29,7 +29,7 @@ class TrialStatus:
     def changed(self) -> bool:
         return pretty(self.cib) != pretty(self.original)
 
-    def given_to(self, cib: Element) -> Element:
+    def apply_to(self, cib: Element) -> Element:
         """Return a copy of `cib` with this status, quorum and DC."""
         result = copy.deepcopy(cib)
         old, new = result.find("status"), self.cib.find("status")

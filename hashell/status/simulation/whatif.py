@@ -11,9 +11,9 @@ from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import integer_of
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.simulation.effects import effects, listed, unmoved
+from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.run import Request, Simulation
-from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, Survival, at
+from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, Survival, current_or_planned_node
 from hashell.status.takeover import takeovers
 from hashell.status.times import host_now
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Prospect:
+class WhatIfResult:
     """A what-if result: the simulated fault, its effects as sentences, and the resulting status."""
 
     question: str
@@ -33,23 +33,27 @@ class Prospect:
     after: Snapshot
 
 
-def lose_node(cib: etree._Element, node: str, lease: LeaseView | None = None, ring: RingView | None = None) -> Prospect:
+def lose_node(
+    cib: etree._Element, node: str, lease: LeaseView | None = None, ring: RingView | None = None
+) -> WhatIfResult:
     """Simulate the sudden loss of a node without modifying `cib`.
 
     `lease` is the lease state, or None without lease support. `ring` supplies the votes.
     """
-    return _answer(cib, Loss(nodes=(node,)), lease, ring)
+    return _simulate(cib, Loss(nodes=(node,)), lease, ring)
 
 
-def fail_resource(cib: etree._Element, resource: str, node: str) -> Prospect:
+def fail_resource(cib: etree._Element, resource: str, node: str) -> WhatIfResult:
     """Simulate a monitor failure of a primitive on `node` without modifying `cib`.
 
     Raises HashellError unless the resource is managed and runs or will start there.
     """
-    return _answer(cib, Loss(resource=resource, node=node))
+    return _simulate(cib, Loss(resource=resource, node=node))
 
 
-def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None, ring: RingView | None = None) -> Prospect:
+def _simulate(
+    cib: etree._Element, loss: Loss, lease: LeaseView | None = None, ring: RingView | None = None
+) -> WhatIfResult:
     now = host_now()
     present = deepcopy(cib)
     present.attrib.pop("execution-date", "")
@@ -61,21 +65,21 @@ def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None, rin
     ids = [integer_of(state, "id") for state in lost.iterfind("status/node_state") if state.get("uname") in silent]
     outcome = survival.outcome(loss)
     if outcome.unfenced:
-        said = [f"{listed(outcome.unfenced)} cannot be fenced: its resources do not fail over"]
+        said = [f"{format_name_list(outcome.unfenced)} cannot be fenced: its resources do not fail over"]
     else:
         said = effects(present, lost, silent=ids, whole=True)
-    said += _ended(survival, outcome)
-    said = said or unmoved(present)
+    said += _describe_down(survival, outcome)
+    said = said or describe_no_effects(present)
     simulation = Simulation(lost, Request(schedule=True, execute=True, silent=silent), now, lambda text: None)
     simulation.status()
     simulation.decide()
     simulation.execute()
     if lease is not None and outcome.quorum:
         said += _takeovers(survival, outcome, lease.under(cib))
-    return Prospect(loss.text(), tuple(said), snapshot_of(simulation.cib, title=f"after the {loss.text()}"))
+    return WhatIfResult(loss.text(), tuple(said), snapshot_of(simulation.cib, title=f"after the {loss.text()}"))
 
 
-def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
+def _describe_down(survival: Survival, outcome: Outcome) -> Iterator[str]:
     """Describe the resources that end up down without a stop action: those on a lost node or about to start."""
     stopped = {
         name
@@ -86,7 +90,7 @@ def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
     }
     down = [unit for unit in outcome.down if not unit.endswith(PROMOTED) and unit not in stopped]
     if down:
-        yield f"{listed(down, whole=True)} {'stays' if len(down) == 1 else 'stay'} down"
+        yield f"{format_name_list(down, whole=True)} {'stays' if len(down) == 1 else 'stay'} down"
     for unit in outcome.down:
         name = unit.removesuffix(PROMOTED)
         if name != unit and name not in outcome.down:
@@ -97,6 +101,6 @@ def _takeovers(survival: Survival, outcome: Outcome, lease: LeaseView) -> Iterat
     """Describe whether each recoverable resource on the lost nodes fails over immediately or waits for fencing."""
     found = takeovers(survival.cib)
     for top in survival.usual.resources:
-        struck = any(at(leaf) in outcome.loss.nodes for leaf in top.leaves())
+        struck = any(current_or_planned_node(leaf) in outcome.loss.nodes for leaf in top.leaves())
         if top.id in found and struck and not outcome.has_no_place_for(top):
             yield f"{top.id} {found[top.id].text(lease)}"

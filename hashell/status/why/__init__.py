@@ -14,7 +14,7 @@ from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.operation.history import is_failure
 from hashell.model.waits import Wait
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.why.answer import INCIDENT, Explanation
 from hashell.status.why.controller_waits import add_waits
@@ -49,22 +49,22 @@ def explain(
     explanation = explain_resource(cib, name, node, now, lease.silent if lease is not None else ())
     explanation = add_waits(explanation, cib, waits)
     if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
-        board = build_board(cib, Beside(fencing), now.epoch() if now else None)
+        board = build_board(cib, DaemonState(fencing), now.epoch() if now else None)
         explanation = lead_with_failures(explanation, cib, board)
     # During an outage, a remark about the loss of a node would read like the cause.
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:
         explanation = replace(explanation, answers=(*explanation.answers, *takeover_answers(cib, name, lease)))
-    return written(explanation, form)
+    return render_explanation(explanation, form)
 
 
-def written(explanation: Explanation, form: str) -> list[str]:
+def render_explanation(explanation: Explanation, form: str) -> list[str]:
     """Render an explanation as lines of text, json or xml."""
     if form == "xml":
-        from hashell.status.jsontoxml import xml_of
+        from hashell.status.jsontoxml import json_to_xml
 
         names = {"answers": "answer", "causes": "cause", "because": "cause", "output": "line"}
-        return xml_of("explanation", explanation.as_json(), names).split("\n")
+        return json_to_xml("explanation", explanation.as_json(), names).split("\n")
     if form == "json":
         return json.dumps(explanation.as_json(), indent=2, ensure_ascii=False).split("\n")
     return explanation.lines()

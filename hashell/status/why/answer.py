@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from hashell.lightclass import dataclass, field
-from hashell.model.advice import advised
+from hashell.model.advice import translate_commands
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Kind
 
@@ -119,7 +119,7 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
     id = f"  [{cause.id}]" if cause.id else ""
     found.append(f"{indent}- {cause.text}{id}{':' if cause.because else ''}")
     if cause.first:
-        found.append(f"{indent}    first: {advised(cause.first, called)}")
+        found.append(f"{indent}    first: {translate_commands(cause.first, called)}")
     if cause.remedy:
         purpose = next(
             (words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to change this"
@@ -136,10 +136,10 @@ def walk(causes: Iterable[Cause]) -> Iterator[Cause]:
         yield from walk(cause.because)
 
 
-def follows(cause: Cause) -> bool:
+def is_soft_cause(cause: Cause) -> bool:
     """Return whether the cause is only a preference, or a colocation with resources that could move too."""
     if cause.kind in (Kind.COLOCATION, Kind.DEPENDENT):
-        return all(follows(deeper) for deeper in cause.because)
+        return all(is_soft_cause(deeper) for deeper in cause.because)
     return cause.kind in _SOFT or (cause.value is not None and cause.value > -INF)
 
 

@@ -7,15 +7,21 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencedevices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
-from hashell.model.coverage.goingdown import banned_for
+from hashell.model.coverage.goingdown import stopping_resource_of_ban
 from hashell.model.scores import score_text
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Entry, Kind
-from hashell.stack.pengine.nodes import amount
-from hashell.status.nodehealth import health_of, worst_health
-from hashell.status.why.answer import AVOIDED, Cause, follows, shortest_first
-from hashell.status.why.case import banned
-from hashell.status.why.companions import Companion, companion, constraint_remedy, is_on, placed
+from hashell.stack.pengine.nodes import utilization_value
+from hashell.status.nodehealth import describe_health, worst_health
+from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause, shortest_first
+from hashell.status.why.case import is_ban
+from hashell.status.why.companions import (
+    ColocationPartner,
+    assigned_node_names,
+    constraint_remedy,
+    find_colocation_partner,
+    is_on,
+)
 from hashell.status.why.failures import failure_causes
 from hashell.status.why.nodes import node_causes
 
@@ -23,17 +29,17 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
     from hashell.status.why.case import Case
 
-DEEPEST = 6  # maximum length of the colocation chains that are followed
+MAX_CAUSE_DEPTH = 6  # maximum length of the colocation chains that are followed
 
 _Writer = Callable[["Case", "Resource", Entry, "Node", int], list[Cause]]
 
 
-def hindrances(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
+def ban_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
     """Return the causes that ban the resource from the node, shortest chain first; empty if only scores decide."""
     found = node_causes(case, node)
     for entry in case.entries(rsc, node):
         writer = _WRITERS.get(entry.kind)
-        if writer is not None and banned(entry):
+        if writer is not None and is_ban(entry):
             found += writer(case, rsc, entry, node, depth)
     if node.id not in rsc.allowed_nodes and not found:
         found.append(_not_allowed(case, rsc, node))
@@ -67,15 +73,15 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
     return constraint or id, condition_text(element)
 
 
-def going_down(constraint: str, node: Node) -> Cause | None:
+def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
     """Return the cause for an internal ban that represents a stop begun before the node joined, otherwise None."""
-    ground = banned_for(constraint)
+    ground = stopping_resource_of_ban(constraint)
     text = f"{ground} is still stopping on {node.name}; the cluster continues automatically afterwards"
     return Cause(kind="action", node=node.name, text=text) if ground else None
 
 
 def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
-    if cause := going_down(entry.id, node):
+    if cause := pending_stop_cause(entry.id, node):
         return [cause]
     id, rule = location_name(case, entry.id)
     text = f"a location constraint keeps it off {node.name}"
@@ -92,7 +98,7 @@ def _health(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> 
 
 
 def health_cause(case: Case, node: Node, entry: Entry) -> Cause:
-    shown, remedy = health_of(case.ws, node)
+    shown, remedy = describe_health(case.ws, node)
     id, _ = case.node_pair(node, worst_health(node) or "#health")
     return Cause(
         kind=entry.kind,
@@ -173,36 +179,42 @@ def _exclusive(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
 
 
 def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
-    found = companion(case, rsc, entry)
+    found = find_colocation_partner(case, rsc, entry)
     if found is None:
         return []
     other = found.other
-    if found.role and not found.place and placed(other):
+    if found.role and not found.place and assigned_node_names(other):
         text = f"{found.words}, but no instance has that role"
         return [Cause(kind=entry.kind, id=found.id, because=_promotion(case, other), text=text)]
     if not found.wanted:
         return [found.cause(node, remedy=found.lift)]
     if not found.place:
-        deeper = tuple(case.stopped_causes(other, depth + 1)[:2]) if depth < DEEPEST else ()
+        deeper = tuple(case.stopped_causes(other, depth + 1)[:2]) if depth < MAX_CAUSE_DEPTH else ()
         lift = "" if _has_remedy(deeper) else found.lift
         return [
             Cause(kind=entry.kind, id=found.id, text=f"{found.words}, which is stopped", because=deeper, remedy=lift)
         ]
     if there := [leaf for leaf in other.leaves() if is_on(leaf, node, found.role)]:
-        return [_incomplete(case, found, there, node, depth)]
-    deeper = tuple(sorted(hindrances(case, other, node, depth + 1), key=follows)[:1]) if depth < DEEPEST else ()
+        return [_incomplete_primary_cause(case, found, there, node, depth)]
+    deeper = (
+        tuple(sorted(ban_causes(case, other, node, depth + 1), key=is_soft_cause)[:1])
+        if depth < MAX_CAUSE_DEPTH
+        else ()
+    )
     if entry.id == "#group-members" and deeper and deeper[0].id == found.id:
         return [deeper[0]]  # group members follow their predecessor, and so ultimately the first member
-    is_free = not deeper and not found.role and depth < DEEPEST
+    is_free = not deeper and not found.role and depth < MAX_CAUSE_DEPTH
     remedy = f"resource move {other.top().id} {node.name}" if is_free else ""
     return [found.cause(node, because=deeper, remedy=remedy)]
 
 
-def _incomplete(case: Case, found: Companion, there: list[Resource], node: Node, depth: int) -> Cause:
+def _incomplete_primary_cause(
+    case: Case, found: ColocationPartner, there: list[Resource], node: Node, depth: int
+) -> Cause:
     """Explain why a colocation fails although its primary is on the node: the primary is blocked or partly stopped."""
     state, why = f"which is blocked on {node.name}", [cause for leaf in there for cause in case.unmanaged_causes(leaf)]
     part = next((leaf for leaf in found.other.leaves() if leaf.assigned_node is None), None)
-    if not why and part is not None and depth < DEEPEST:
+    if not why and part is not None and depth < MAX_CAUSE_DEPTH:
         state, why = f"whose member {part.display_id()} is stopped", case.stopped_causes(part, depth + 1)
     text = f"{found.words}, {state}" if why else found.words
     return Cause(kind=Kind.COLOCATION, id=found.id, text=text, because=tuple(why[:1]))
@@ -223,15 +235,15 @@ def _promotion(case: Case, clone: Resource) -> tuple[Cause, ...]:
 
 def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     other = entry.other
-    if other is None or depth >= DEEPEST:
+    if other is None or depth >= MAX_CAUSE_DEPTH:
         return []
     if case.keeps_apart(entry, rsc):
         text = f"{other.id}, which must not run with it, prefers {node.name}"
         return [
             Cause(kind=AVOIDED, id=entry.id, node=node.name, text=text, remedy=constraint_remedy(case, entry.id, rsc))
         ]
-    other, deeper = _held_back(case, other, node, depth + 2)
-    deeper = deeper or _tied(case, rsc, other, node, depth + 2)
+    other, deeper = _find_banned_dependent(case, other, node, depth + 2)
+    deeper = deeper or _other_colocation_causes(case, rsc, other, node, depth + 2)
     id = "" if entry.id.startswith("#") else entry.id
     return [
         Cause(
@@ -245,12 +257,12 @@ def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
     ]
 
 
-def _held_back(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resource, tuple[Cause, ...]]:
+def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resource, tuple[Cause, ...]]:
     """Return the first of `rsc` and its mandatory dependents that is directly banned from the node, with the cause."""
     found, at = [rsc], 0
     while at < len(found):
         others = (Kind.COLOCATION, Kind.DEPENDENT, Kind.STOPPED)
-        own = [cause for cause in hindrances(case, found[at], node, depth) if cause.kind not in others]
+        own = [cause for cause in ban_causes(case, found[at], node, depth) if cause.kind not in others]
         if own:
             return found[at], tuple(own[:1])
         tied = [coloc for coloc in case.ws.colocation_constraints if coloc.primary is found[at] and coloc.score >= INF]
@@ -259,19 +271,19 @@ def _held_back(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resou
     return rsc, ()
 
 
-def _tied(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
+def _other_colocation_causes(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
     """Return the cause if a colocation with a resource other than `rsc` bans `other` from the node."""
-    for entry in case.entries(other, node) if depth < DEEPEST else ():
-        if entry.kind == Kind.COLOCATION and banned(entry) and entry.other is not rsc:
+    for entry in case.entries(other, node) if depth < MAX_CAUSE_DEPTH else ():
+        if entry.kind == Kind.COLOCATION and is_ban(entry) and entry.other is not rsc:
             return tuple(_colocation(case, other, entry, node, depth)[:1])
     return ()
 
 
 def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     missing = {
-        name: (amount(rsc.utilization, name), amount(node.utilization, name))
+        name: (utilization_value(rsc.utilization, name), utilization_value(node.utilization, name))
         for name in rsc.utilization
-        if amount(rsc.utilization, name) > amount(node.utilization, name)
+        if utilization_value(rsc.utilization, name) > utilization_value(node.utilization, name)
     }
     users = [
         other.id
@@ -300,12 +312,12 @@ def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
 
 def _total(case: Case, node: Node, name: str) -> int:
     used = sum(
-        amount(other.utilization, name)
+        utilization_value(other.utilization, name)
         for top in case.ws.resources
         for other in top.leaves()
         if other.assigned_node is not None and other.assigned_node.node is node
     )
-    return used + amount(node.utilization, name)
+    return used + utilization_value(node.utilization, name)
 
 
 def _clone_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
@@ -316,7 +328,7 @@ def _clone_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
 def clone_max_cause(case: Case, clone: Resource) -> Cause:
     id, _ = case.pair(clone, "clone-max")
     name, most = clone.id, clone.clone.clone_max
-    text = f"{name} has all its instances (clone-max={most}), on {placed(clone)}"
+    text = f"{name} has all its instances (clone-max={most}), on {assigned_node_names(clone)}"
     return Cause(kind=Kind.CLONE_MAX, id=id, text=text, remedy=f"resource meta {name} set clone-max {most + 1}")
 
 
@@ -340,7 +352,7 @@ def _ordering(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     first = entry.other
     if first is None:
         return []
-    deeper = tuple(case.stopped_causes(first, depth + 1)[:1]) if depth < DEEPEST else ()
+    deeper = tuple(case.stopped_causes(first, depth + 1)[:1]) if depth < MAX_CAUSE_DEPTH else ()
     return [
         Cause(
             kind=entry.kind,
@@ -373,7 +385,7 @@ def contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return the contributions to the resource's score on the node, largest first, excluding bans."""
     found: dict[tuple[str, str], Cause] = {}
     for entry in case.entries(rsc, node):
-        if entry.value and not banned(entry) and entry.kind != Kind.UNMANAGED_HERE:
+        if entry.value and not is_ban(entry) and entry.kind != Kind.UNMANAGED_HERE:
             cause = _contribution(case, rsc, entry, node)
             found[cause.kind, cause.id or cause.text] = cause
     return sorted(found.values(), key=lambda cause: -abs(cause.value or 0))
@@ -392,14 +404,14 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
     elif entry.kind == Kind.HEALTH:
         return health_cause(case, node, entry)
     elif entry.kind == Kind.COLOCATION:
-        place = placed(entry.other) if entry.other is not None else ""
-        id, text = _shown(rsc, id), f"{points} because {other} is {f'on {place}' if place else 'stopped'}"
+        place = assigned_node_names(entry.other) if entry.other is not None else ""
+        id, text = _displayed_id(rsc, id), f"{points} because {other} is {f'on {place}' if place else 'stopped'}"
     elif entry.kind == Kind.DEPENDENT:
         apart = case.keeps_apart(entry, rsc)
         wish = f"{'prefers' if (value > 0) is not apart else 'avoids'} {node.name}"
-        if entry.other is not None and _only_stays(case, entry.other, node):
+        if entry.other is not None and _has_only_stickiness(case, entry.other, node):
             wish = f"is on {node.name} already (resource-stickiness)"
-        id, way = _shown(rsc, id), "is kept apart from it" if apart else "runs with it"
+        id, way = _displayed_id(rsc, id), "is kept apart from it" if apart else "runs with it"
         text = f"{points} because {other}, which {way}, {wish}"
     elif entry.kind == Kind.PROMOTION_SCORE:
         text = f"{points} from the promotion score that its agent set"
@@ -408,19 +420,19 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
     return Cause(kind=entry.kind, id=id, node=node.name, value=value, text=text)
 
 
-def _only_stays(case: Case, rsc: Resource, node: Node) -> bool:
+def _has_only_stickiness(case: Case, rsc: Resource, node: Node) -> bool:
     """Return whether stickiness is the only preference that the resource and its dependents have for the node."""
     asked, kinds = [rsc], set()
     for each in asked:  # the list grows during iteration
         for entry in case.entries(each, node):
             if entry.kind == Kind.DEPENDENT and entry.other is not None:
                 asked += [entry.other] if entry.other not in asked else []
-            elif entry.value and not banned(entry) and entry.kind != Kind.COLOCATION:
+            elif entry.value and not is_ban(entry) and entry.kind != Kind.COLOCATION:
                 kinds.add(entry.kind)
     return kinds == {Kind.STICKINESS}
 
 
-def _shown(rsc: Resource, id: str) -> str:
+def _displayed_id(rsc: Resource, id: str) -> str:
     if id == "#group-members":
         return rsc.parent.id if rsc.parent is not None and rsc.parent.variant == Variant.GROUP else ""
     return "" if id.startswith("#") else id

@@ -8,19 +8,19 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import ChangeImpossible
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.dates import DateTime
 from hashell.model.diagnostics import HashellError
-from hashell.model.nodenames import hint
+from hashell.model.nodenames import unknown_node_hint
 from hashell.model.query import CibQuery
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.changes import resource_changes
 from hashell.stack.pengine.kinds import INF, Variant
-from hashell.stack.pengine.ledger import Entry, Kind, Ledger, Loss
+from hashell.stack.pengine.ledger import ClearedFlag, Entry, Kind, Ledger
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.overwritten import LEAVING, recall_starts
+from hashell.status.overwritten import LEAVING, restore_start_records
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:
@@ -43,8 +43,8 @@ class Case(ABC):
         tree = deepcopy(cib)
         self.original = cib
         # The resources recovered elsewhere before their lost node was fenced.
-        self.taken_over = {resource for _, resource in Questions().prepare(tree, silent)}
-        recall_starts(tree, LEAVING)
+        self.taken_over = {resource for _, resource in SchedulerInputPreparer().prepare(tree, silent)}
+        restore_start_records(tree, LEAVING)
         upgrade(tree)
         self.ws = new_working_set(tree, now=now or effective_now(tree, host_now()))
         self.ledger = self.ws.ledger = Ledger()
@@ -62,7 +62,7 @@ class Case(ABC):
         self._entries: dict[str, list[Entry]] = {}
         for entry in self.ledger.entries:
             self._entries.setdefault(entry.rsc.id, []).append(entry)
-        self._losses: dict[int, list[Loss]] = {}
+        self._losses: dict[int, list[ClearedFlag]] = {}
         for loss in self.ledger.losses:
             self._losses.setdefault(loss.action.id, []).append(loss)
 
@@ -100,7 +100,9 @@ class Case(ABC):
         found = self.ws.find_node(name)
         if found is None:
             known = [node.name for node in self.ws.nodes]
-            raise HashellError(ChangeImpossible(message=f"there is no node '{name}'", hint=hint(name, known)))
+            raise HashellError(
+                ChangeImpossible(message=f"there is no node '{name}'", hint=unknown_node_hint(name, known))
+            )
         return found
 
     def collective(self, rsc: Resource) -> Resource | None:
@@ -125,7 +127,7 @@ class Case(ABC):
     def facts(self, rsc: Resource, *kinds: str) -> list[Entry]:
         return [entry for entry in self.entries(rsc, None) if entry.kind in kinds]
 
-    def losses(self, action: Action) -> list[Loss]:
+    def losses(self, action: Action) -> list[ClearedFlag]:
         return self._losses.get(action.id, [])
 
     def colocation(self, id: str, rsc: Resource, other: Resource) -> Colocation | None:
@@ -144,7 +146,7 @@ class Case(ABC):
         """Return the id of the constraint or group that orders `first` before `then` (or their ancestors)."""
         if first is None or then is None:
             return ""
-        firsts, thens = _line(first), _line(then)
+        firsts, thens = _self_and_ancestors(first), _self_and_ancestors(then)
         for id, order in self.ledger.orders:
             if order.rsc1 in firsts and order.rsc2 in thens:
                 return id
@@ -184,13 +186,13 @@ class Case(ABC):
         return "", False
 
 
-def _line(rsc: Resource) -> list[Resource]:
+def _self_and_ancestors(rsc: Resource) -> list[Resource]:
     found = [rsc]
     while found[-1].parent is not None:
         found.append(found[-1].parent)
     return found
 
 
-def banned(entry: Entry) -> bool:
+def is_ban(entry: Entry) -> bool:
     """Return whether the ledger entry bans its node."""
     return entry.value is not None and (entry.value <= -INF or (entry.after is not None and entry.after <= -INF))

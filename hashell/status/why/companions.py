@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
 
 
-class Companion:
+class ColocationPartner:
     """The other resource in a colocation. `words` describes the constraint, and `place` names that resource's nodes."""
 
     def __init__(self, case: Case, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation) -> None:
@@ -26,7 +26,7 @@ class Companion:
         self.id = group.id if group is not None else ("" if entry.id.startswith("#") else entry.id)
         self.lift = constraint_remedy(case, self.id, rsc) if self.id and group is None else ""
         self.wanted = coloc.score >= 0
-        self.place = placed(other, self.role)
+        self.place = assigned_node_names(other, self.role)
         verb = "must run" if self.wanted else "must not run"
         verb += f" where {other.id} is {_ROLES[self.role]}" if self.role else f" with {other.id}"
         self.words = f"as a member of {self.id} it {verb}" if group is not None else f"it {verb}"
@@ -38,10 +38,14 @@ class Companion:
         return Cause(kind=Kind.COLOCATION, id=self.id, node=node.name, text=text, **more)
 
 
-def companion(case: Case, rsc: Resource, entry: Entry) -> Companion | None:
+def find_colocation_partner(case: Case, rsc: Resource, entry: Entry) -> ColocationPartner | None:
     """Return the colocation partner that a ledger entry refers to, or None."""
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
-    return Companion(case, rsc, entry, entry.other, coloc) if entry.other is not None and coloc is not None else None
+    return (
+        ColocationPartner(case, rsc, entry, entry.other, coloc)
+        if entry.other is not None and coloc is not None
+        else None
+    )
 
 
 def constraint_remedy(case: Case, id: str, rsc: Resource) -> str:
@@ -52,7 +56,7 @@ def constraint_remedy(case: Case, id: str, rsc: Resource) -> str:
     return f"configure delete {id}"
 
 
-def placed(rsc: Resource, role: int = Role.UNKNOWN) -> str:
+def assigned_node_names(rsc: Resource, role: int = Role.UNKNOWN) -> str:
     """Return the comma-separated nodes that the resource is assigned to in `role` (UNKNOWN for any)."""
     names = [
         leaf.assigned_node.node.name

@@ -12,18 +12,18 @@ from hashell.stack.pengine.queries import current_node
 from hashell.status.board.build import build_board
 from hashell.status.board.partial import is_partial
 from hashell.status.listing.resourceline import is_lost
-from hashell.status.why.answer import Answer, Cause, Explanation, follows, shortest_first
-from hashell.status.why.bans import clone_max_cause, hindrances, location_name
+from hashell.status.why.answer import Answer, Cause, Explanation, is_soft_cause, shortest_first
+from hashell.status.why.bans import ban_causes, clone_max_cause, location_name
 from hashell.status.why.case import Case
-from hashell.status.why.companions import placed
+from hashell.status.why.companions import assigned_node_names
 from hashell.status.why.failures import describe_last, repeated_failures
-from hashell.status.why.instances import in_short
+from hashell.status.why.instances import condense_clone_answers
 from hashell.status.why.placing import candidates, here_causes, leave_causes, not_there_causes
 from hashell.status.why.roles import role_answer
-from hashell.status.why.rules import expired
+from hashell.status.why.rules import is_rule_expired
 from hashell.status.why.stopped import stopped_causes, unmanaged_causes
-from hashell.status.why.underway import MIGRATING, begun, probed
-from hashell.status.why.waiting import pending_inputs, restart_causes, start_hindrances
+from hashell.status.why.underway import MIGRATING, describe_pending_operation, describe_pending_probes
+from hashell.status.why.waiting import blocked_start_causes, pending_inputs, restart_causes
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
 
 
-class Decided(Case):
+class ResolvingCase(Case):
     """A scheduled CIB that can follow chains of causes across resources."""
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
@@ -53,7 +53,7 @@ def explain_resource(
     `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
     of lost nodes whose leases have expired. Raises HashellError for unknown names or if the scheduler rejects the CIB.
     """
-    case = Decided(cib, now, silent)
+    case = ResolvingCase(cib, now, silent)
     rsc = case.resource(name)
     node = case.node(node_name) if node_name else None
     answers: list[Answer] = []
@@ -73,8 +73,12 @@ def explain_resource(
 def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
     """Return the answers for one primitive or instance, optionally with respect to one node."""
     if node is not None:
-        return [_on_node(case, rsc, node), *repeated_failures(case, rsc, node), *idle_rules(case, rsc, node)]
-    answers = [*_taken_over(case, rsc), _state(case, rsc), *repeated_failures(case, rsc)]
+        return [
+            _on_node(case, rsc, node),
+            *repeated_failures(case, rsc, node),
+            *explain_unmatched_rules(case, rsc, node),
+        ]
+    answers = [*_early_failover_answers(case, rsc), _state(case, rsc), *repeated_failures(case, rsc)]
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
     if target is not None and rsc.managed:
         role = role_answer(case, rsc)
@@ -83,10 +87,10 @@ def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
         waits = pending_inputs(case, rsc)
         if waits:
             answers.append(Answer(question="waits", text=f"{rsc.display_id()} has to wait", causes=tuple(waits)))
-    return answers + idle_rules(case, rsc, None)
+    return answers + explain_unmatched_rules(case, rsc, None)
 
 
-def _taken_over(case: Case, rsc: Resource) -> list[Answer]:
+def _early_failover_answers(case: Case, rsc: Resource) -> list[Answer]:
     """Return an answer if the resource has already failed over from a lost node that is not yet fenced."""
     lost = rsc.id in case.taken_over or any(node.unclean for node in rsc.active_nodes)
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
@@ -100,7 +104,7 @@ def _state(case: Case, rsc: Resource) -> Answer:
     name = rsc.display_id()
     current = current_node(rsc)
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
-    if rsc.pending_action in MIGRATING and (said := begun(case, rsc)):
+    if rsc.pending_action in MIGRATING and (said := describe_pending_operation(case, rsc)):
         return Answer(question="moves", text=said)  # the scheduler treats a half-finished migration as failed
     if not rsc.managed:
         places = ", ".join(node.name for node in rsc.active_nodes)
@@ -115,10 +119,10 @@ def _state(case: Case, rsc: Resource) -> Answer:
         for_now = bool(rsc.remote_reconnect_ms) and any(cause.kind == Kind.ON_FAIL_STOP for cause in causes)
         text = f"{name} is stopped {'for now' if for_now else 'and stays stopped'}"
         if current is not None:
-            stopping = rsc.pending_action == "stop" and begun(case, rsc)
+            stopping = rsc.pending_action == "stop" and describe_pending_operation(case, rsc)
             text = stopping or f"{name} on {current.name} must stop"
-        return Answer(question="stopped", text=text + _stuck(rsc), causes=tuple(causes))
-    blocked = start_hindrances(case, rsc)
+        return Answer(question="stopped", text=text + _describe_blocked_stop(rsc), causes=tuple(causes))
+    blocked = blocked_start_causes(case, rsc)
     if blocked and (current is None or current is not target or not _stays(rsc)):
         if current is None:
             text = f"{name} is stopped: it is assigned to {target.name}, but cannot be started"
@@ -130,7 +134,7 @@ def _state(case: Case, rsc: Resource) -> Answer:
         return Answer(
             question="starts",
             text=f"{said}; if it is stopped, it will be started on {target.name}"
-            if (said := probed(case, rsc))
+            if (said := describe_pending_probes(case, rsc))
             else f"{name} is stopped and is going to be started on {target.name}",
             causes=tuple(here_causes(case, rsc, target)),
         )
@@ -142,21 +146,21 @@ def _state(case: Case, rsc: Resource) -> Answer:
             text=f"{name} {verb} from {current.name} to {target.name}",
             causes=tuple(leave_causes(case, rsc, current, target)),
         )
-    return _staying(case, rsc, current)
+    return _explain_in_place(case, rsc, current)
 
 
 def _stays(rsc: Resource) -> bool:
     return not any(not stop.optional for stop in rsc.actions_by_task.get("stop", ()))
 
 
-def _stuck(rsc: Resource) -> str:
+def _describe_blocked_stop(rsc: Resource) -> str:
     """Return a clause if the resource's required stop is not runnable, otherwise ""."""
     if any(not stop.optional and not stop.runnable for stop in rsc.actions_by_task.get("stop", ())):
         return ", but cannot be stopped"
     return ""
 
 
-def _staying(case: Case, rsc: Resource, node: Node) -> Answer:
+def _explain_in_place(case: Case, rsc: Resource, node: Node) -> Answer:
     name, change = rsc.display_id(), case.changes.get(rsc.id)
     if change is not None and change.kind in ("Recover", "Restart", "Reload", "Re-promote"):
         causes = restart_causes(case, rsc)
@@ -169,19 +173,19 @@ def _staying(case: Case, rsc: Resource, node: Node) -> Answer:
         if rsc.failed:
             causes = [Cause(kind="failed", text=describe_last(case, rsc, node)), *causes]
         return Answer(question="changes", text=f"{name} {word} on {node.name}", causes=tuple(shortest_first(causes)))
-    if under_way := begun(case, rsc):
+    if under_way := describe_pending_operation(case, rsc):
         if rsc.pending_action == "stop":
             under_way += f"; then it {'is started again' if rsc.pending_node is node else f'runs on {node.name}'}"
-        return Answer(question="starts", text=under_way, causes=tuple(_keeping(case, rsc, node)))
+        return Answer(question="starts", text=under_way, causes=tuple(_stay_causes(case, rsc, node)))
     return Answer(
         question="here",
         text=f"{name} runs on {node.name} and stays there",
-        causes=tuple(_keeping(case, rsc, node)),
+        causes=tuple(_stay_causes(case, rsc, node)),
         node=node.name,
     )
 
 
-def _keeping(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _stay_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return why the resource stays on its node, citing stickiness if another node would otherwise win."""
     best = [other for other in candidates(case, rsc) if other is not node]
     if best:
@@ -204,23 +208,25 @@ def _on_node(case: Case, rsc: Resource, node: Node) -> Answer:
     causes = stopped or not_there_causes(case, rsc, node)
     return Answer(
         question="not-there",
-        text=f"{name} cannot run on {node.name}" if _forbidden(rsc, causes) else f"{name} does not run on {node.name}",
+        text=f"{name} cannot run on {node.name}"
+        if _is_forbidden(rsc, causes)
+        else f"{name} does not run on {node.name}",
         causes=tuple(causes),
     )
 
 
-def _forbidden(rsc: Resource, causes: list[Cause]) -> bool:
+def _is_forbidden(rsc: Resource, causes: list[Cause]) -> bool:
     """Return whether the causes would prevent even an explicit move to the node."""
     if rsc.assigned_node is None and causes and causes[0].kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return True
-    return not all(map(follows, causes))
+    return not all(map(is_soft_cause, causes))
 
 
 def _global_stop(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return the cluster-wide reasons why a resource is stopped, followed by those specific to the node."""
     found = [cause for cause in stopped_causes(case, rsc) if not cause.node]
     keys = {(cause.kind, cause.id) for cause in found}
-    return found + [cause for cause in hindrances(case, rsc, node) if (cause.kind, cause.id) not in keys]
+    return found + [cause for cause in ban_causes(case, rsc, node) if (cause.kind, cause.id) not in keys]
 
 
 def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
@@ -233,7 +239,7 @@ def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
             answers += [_instance_state(case, leaf), *repeated_failures(case, leaf, node)]
             role = role_answer(case, leaf) if leaf.managed else None
             answers += [role] if role is not None else []
-    where = {name for leaf in clone.leaves() for name in placed(leaf).split(", ")}
+    where = {name for leaf in clone.leaves() for name in assigned_node_names(leaf).split(", ")}
     where |= {active.name for leaf in clone.leaves() for active in leaf.active_nodes}
     if clone.variant == Variant.BUNDLE:
         return answers or answers_about(case, next(clone.leaves()), node)
@@ -259,7 +265,7 @@ def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
                 node=other.name,
             )
         )
-    return in_short(clone.id, answers)
+    return condense_clone_answers(clone.id, answers)
 
 
 def _instance_state(case: Case, leaf: Resource) -> Answer:
@@ -277,16 +283,16 @@ def _instance_state(case: Case, leaf: Resource) -> Answer:
 
 def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -> list[Cause]:
     """Return why the node has no instance, preferring causes that apply to the whole clone."""
-    found = hindrances(case, clone, node)
+    found = ban_causes(case, clone, node)
     if found:
         return found
-    causes = [cause for cause in hindrances(case, spare, node) if cause.kind != Kind.CLONE_NODE_MAX]
-    if not causes and len(placed(clone).split(", ")) >= clone.clone.clone_max:
+    causes = [cause for cause in ban_causes(case, spare, node) if cause.kind != Kind.CLONE_NODE_MAX]
+    if not causes and len(assigned_node_names(clone).split(", ")) >= clone.clone.clone_max:
         return [clone_max_cause(case, clone)]
     return causes or stopped_causes(case, spare)
 
 
-def idle_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
+def explain_unmatched_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
     """Return an answer for each of the resource's location rules that matches no node, or does not match `node`."""
     answers: list[Answer] = []
     each: Resource | None = rsc
@@ -298,7 +304,7 @@ def idle_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
             if location.nodes if node is None else [n for n in location.nodes if n.node is node]:
                 continue
             id, text = location_name(case, location.id)
-            over = expired(element, case.ws.now)
+            over = is_rule_expired(element, case.ws.now)
             kind, said = ("rule-expired", "has expired") if over else ("rule-idle", "matches no node")
             if node is not None and not over:
                 said = f"does not match on {node.name}"

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.grammar.agents import package_of
-from hashell.model.agentcodes import outcome_words
+from hashell.model.agentcodes import describe_agent_result
 from hashell.model.operation.evidence import read_reason
 from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Entry, Kind
 from hashell.stack.pengine.unpack.history.failcounts import failcount
-from hashell.status.board.failures import unsaid_reason
+from hashell.status.board.failures import infer_exit_reason
 from hashell.status.why.answer import Answer, Cause
 
 if TYPE_CHECKING:
@@ -139,8 +139,8 @@ def _describe(operation: _Element | None, node: Node | None) -> str:
     if operation is None:
         return f"an operation failed{where}"
     task = operation.get("operation") or "operation"
-    result = outcome_words(integer(operation.get("rc-code"), -1), integer(operation.get("op-status")))
-    reason = operation.get("exit-reason") or read_reason(operation) or unsaid_reason(operation)
+    result = describe_agent_result(integer(operation.get("rc-code"), -1), integer(operation.get("op-status")))
+    reason = operation.get("exit-reason") or read_reason(operation) or infer_exit_reason(operation)
     return f"its {task}{where} failed: {result}" + (f" ({reason})" if reason else "")
 
 

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
-from hashell.status.history.losses import JOINT, Loss, Stage, fencing_seconds, losses
+from hashell.status.history.losses import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
 from hashell.status.history.names import Names
 from hashell.status.history.records import read_input
-from hashell.status.simulation.effects import listed
+from hashell.status.simulation.effects import format_name_list
 from hashell.status.simulation.plans import plan_of
 
 if TYPE_CHECKING:
@@ -33,21 +33,21 @@ _JOINING = 10.0
 def headline(event: FencingEvent) -> str:
     """Summarize a fencing event, as in `node3 was fenced on 2026-12-24 05:00:00 by node1`."""
     what = {"success": event.done, "failed": "could not be fenced"}.get(event.state, "is being fenced")
-    when = f" on {stamp(event.when)}" if event.when else ""
+    when = f" on {format_local_time(event.when)}" if event.when else ""
     return f"{event.target} {what}{when}" + (f" by {event.delegate}" if event.delegate and not event.by_hand else "")
 
 
-def story_of(event: FencingEvent, records: Records | None) -> list[str]:
+def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
     """Describe a fencing event in sentences. Without history `records`, only the requester is given."""
-    return story_and_loss(event, records)[0]
+    return describe_fencing_and_loss(event, records)[0]
 
 
-def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
+def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
     """Describe a fencing event, and return whether a node loss may be related.
 
     A node that was stopped or never joined can be fenced without having been lost.
     """
-    said, may_be_lost = [_asked(event)], True
+    said, may_be_lost = [_describe_requester(event)], True
     if records is None:
         return said, may_be_lost
     moment = event.when or float("inf")
@@ -59,13 +59,15 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
         # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
         if event.by_cluster and not (is_done and event.reason):
             said.append(f"the scheduler's reason: {reason}")
-        before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
+        before = (loss for loss in find_losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
-        if loss is not None and _was_back(loss, event.target, moment - _LATER, when):
+        if loss is not None and _had_rejoined(loss, event.target, moment - _LATER, when):
             loss = None  # an earlier, unrelated loss
         may_be_lost = loss is not None
         up = loss.taken_over() if loss is not None else []
-        away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
+        away = {
+            step.about: f"{step.about} on {step.who} after {loss.downtime(step.about):.1f} s" for step in up if loss
+        }
         led = (
             "was then scheduled for promotion on {}"
             if is_done
@@ -79,14 +81,14 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
     return said, may_be_lost
 
 
-def _was_back(loss: Loss, node: str, before: float, decided: float) -> bool:
+def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
     """Return whether a loss was over by `before`: the node rejoined after being fenced, or well before `decided`."""
-    own = [step for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
+    own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
     return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
 
 
-def _asked(event: FencingEvent) -> str:
+def _describe_requester(event: FencingEvent) -> str:
     tool = event.client.partition(".")[0]
     if event.by_hand:
         return f"a user on {event.origin} confirmed this; no fence device was used"
@@ -131,15 +133,15 @@ def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iter
     `is_done` is whether fencing succeeded. Only the logs show whether the following starts did.
     """
     if away:
-        yield f"resources recovered: {listed(list(away.values()))}"
+        yield f"resources recovered: {format_name_list(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:
             sent = (
-                f"the cluster assigned {listed(names)}"
+                f"the cluster assigned {format_name_list(names)}"
                 if is_done
-                else f"{listed(names)} had to wait for fencing before moving"
+                else f"{format_name_list(names)} had to wait for fencing before moving"
             )
             yield f"{sent} to {target}"
         elif names:
-            yield f"{listed(names)} ran there, and no other node could take over"
+            yield f"{format_name_list(names)} ran there, and no other node could take over"

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.events import Event
 from hashell.model.excerpts import find_further_lines
 from hashell.model.ids import base_name
@@ -73,7 +73,7 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
         if any(later[0] == name for later, _ in shown[index + 1 :]):
             yield answer
             continue
-        chain = [f"the last failure was on {stamp(newest.when)}"] if newest.when else []
+        chain = [f"the last failure was on {format_local_time(newest.when)}"] if newest.when else []
         unclean = [node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"]
         chain += [f"{node} has to be fenced" for node in unclean]
         remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
@@ -104,7 +104,7 @@ def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Boa
     name, action = base_name(failures[-1].subject), failures[-1]["action"]
     rule = f"{name} might still have been running" if action == "stop" else f"the {action} has on-fail=fence"
     offline = next((node for node in board.nodes if node.name == fencing.target and node.state == "offline"), None)
-    remedy = offline.way_back() if offline else f"history resource {name}"
+    remedy = offline.start_command() if offline else f"history resource {name}"
     text = (
         f"fix the cause on {fencing.target}" if offline else f"{fencing.target} has rejoined, but the failure may recur"
     )

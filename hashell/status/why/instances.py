@@ -6,25 +6,25 @@ import re
 from collections.abc import Sequence
 
 from hashell.lightclass import replace
-from hashell.model.nodenames import natural
+from hashell.model.nodenames import natural_sort_key
 from hashell.status.why.answer import Answer, Cause
 
 # The number of nodes above which answers are merged, and the maximum number of nodes named.
 _SINGLE, _NAMED = 3, 12
 
 
-def in_short(clone: str, answers: Sequence[Answer]) -> list[Answer]:
+def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer]:
     """Merge a large clone's answers: one for all stable instances, and one per reason for missing instances."""
     here = [answer for answer in answers if answer.question == "here" and answer.node]
     nodes = list(dict.fromkeys(answer.node for answer in here))  # a cloned group has one answer per member
     if len(nodes) <= _SINGLE:
         return list(answers)
-    together = Answer(question="here", text=f"{clone} runs on {_listed(nodes)}")
+    together = Answer(question="here", text=f"{clone} runs on {_format_nodes(nodes)}")
     missing: dict[tuple[Cause, ...], list[Answer]] = {}
     others = []
     for answer in answers:
         if answer.question == "not-there" and answer.node:
-            causes = tuple(_of_several(cause, answer.node) for cause in answer.causes)
+            causes = tuple(_pluralize_cause(cause, answer.node) for cause in answer.causes)
             missing.setdefault(causes, []).append(answer)
         elif answer not in here:
             others.append(answer)
@@ -33,7 +33,7 @@ def in_short(clone: str, answers: Sequence[Answer]) -> list[Answer]:
         if len(alike) == 1
         else Answer(
             question="not-there",
-            text=f"{clone} has no instance on {_listed([answer.node for answer in alike])}",
+            text=f"{clone} has no instance on {_format_nodes([answer.node for answer in alike])}",
             causes=causes,
         )
         for causes, alike in missing.items()
@@ -41,12 +41,12 @@ def in_short(clone: str, answers: Sequence[Answer]) -> list[Answer]:
     return [together, *others, *absent]
 
 
-def _of_several(cause: Cause, node: str) -> Cause:
+def _pluralize_cause(cause: Cause, node: str) -> Cause:
     """Return the cause reworded to apply to several nodes."""
     return replace(cause, node="", text=re.sub(rf"(?<!\w){re.escape(node)}(?!\w)", "them", cause.text))
 
 
-def _listed(nodes: list[str]) -> str:
-    names = sorted(nodes, key=natural)
+def _format_nodes(nodes: list[str]) -> str:
+    names = sorted(nodes, key=natural_sort_key)
     more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
     return f"{len(names)} nodes: {' '.join(names[:_NAMED])}{more}" if len(names) > _SINGLE else ", ".join(names)

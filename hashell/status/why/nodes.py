@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import lacks_at
-from hashell.model.operation.unfinished import put_down_on
-from hashell.status.board.notices import joining
+from hashell.client.fencereach import find_fencing_gaps_at
+from hashell.model.operation.unfinished import find_stops_delaying_join
+from hashell.status.board.notices import describe_pending_node
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
@@ -31,7 +31,11 @@ def node_causes(case: Case, node: Node) -> list[Cause]:
         found.append(Cause(kind="shutdown", node=node.name, text=f"{node.name} is shutting down"))
     if node.pending:
         found.append(
-            Cause(kind="joining", node=node.name, text=joining(node.name, put_down_on(case.original, node.name)))
+            Cause(
+                kind="joining",
+                node=node.name,
+                text=describe_pending_node(node.name, find_stops_delaying_join(case.original, node.name)),
+            )
         )
     elif node.fail_standby:
         found.append(
@@ -81,7 +85,7 @@ def _unclean(case: Case, node: Node) -> Cause:
         name = broken[0]
         text = f"{said}; its fence device {name} is not running"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
-    lack = lacks_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
+    lack = find_fencing_gaps_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
     if lack is not None and lack.device and case.ws.quorate:
         remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)

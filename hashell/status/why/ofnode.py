@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.nodekinds import remote_nodes
-from hashell.status.board.build import build_board, connecting
+from hashell.status.board.build import build_board, find_connection_attempt
 from hashell.status.board.fenced import find_causes
-from hashell.status.nodehealth import health_of, takes_nothing
+from hashell.status.nodehealth import describe_health, is_banned_by_health
 from hashell.status.why.answer import Answer, Cause, Explanation
-from hashell.status.why.explain import Decided, explain_resource
-from hashell.status.why.fenced import headline, story_and_loss
+from hashell.status.why.explain import ResolvingCase, explain_resource
+from hashell.status.why.fenced import describe_fencing_and_loss, headline
 from hashell.status.why.incidents import explain_fencing
 from hashell.status.why.nodes import node_causes
 
@@ -47,7 +47,7 @@ def explain_node(
     records: Records | None = None,
 ) -> Explanation:
     """Explain a node's state using the `fencing` history and `records`. `now` is as in `explain_resource`."""
-    case = Decided(cib, now)
+    case = ResolvingCase(cib, now)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
     if last is not None and last.state == "success" and node.unclean:
@@ -56,15 +56,15 @@ def explain_node(
     if last is not None and (failures := find_causes(cib, last, fencing)):
         answers += explain_fencing(failures, last, build_board(cib))
     if last is not None:
-        answers.append(_fenced(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
-    host, since = connecting(case.ws, node)
+        answers.append(_fencing_answer(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
+    host, since = find_connection_attempt(case.ws, node)
     if host:
         seconds = f" for {int(case.ws.now.epoch()) - since} s" if since else ""
         text = f"{name} is offline: {host} has been trying to connect to it{seconds}"
         return Explanation(resource="", node=name, answers=(*answers, Answer(question="state", text=text)))
     causes = node_causes(case, node)
-    if not causes and takes_nothing(case.ws, node):
-        shown, remedy = health_of(case.ws, node)
+    if not causes and is_banned_by_health(case.ws, node):
+        shown, remedy = describe_health(case.ws, node)
         causes = [Cause(kind="health", node=name, text=f"{name} is not healthy: {shown}", remedy=remedy)]
     if causes:
         here = _services(case, node) if node.online and not node.unclean else []
@@ -90,16 +90,16 @@ def explain_voter(name: str, *, here: bool) -> Explanation:
     return Explanation(resource="", node=name, answers=(answer,))
 
 
-def _services(case: Decided, node: Node) -> list[str]:
+def _services(case: ResolvingCase, node: Node) -> list[str]:
     """Return the names of the primitives active on a node."""
     leaves = [leaf for top in case.ws.resources for leaf in top.leaves()]
     return [leaf.display_id() for leaf in leaves if node in leaf.active_nodes]
 
 
-def _fenced(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
+def _fencing_answer(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
     """Explain a fencing event, pointing to `history failover` for a cluster node that may have been lost."""
     said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
-    story, may_be_lost = story_and_loss(event, records)
+    story, may_be_lost = describe_fencing_and_loss(event, records)
     if may_be_lost and not remote:
         said += f"; `history failover {event.target}` shows which resources were down and for how long"
     causes = tuple(Cause(kind="fencing", text=text) for text in story)

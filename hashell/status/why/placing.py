@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from hashell.model.scores import score_text
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Kind
-from hashell.stack.pengine.nodes import node_ok
-from hashell.status.why.answer import AVOIDED, Cause, follows
-from hashell.status.why.bans import contributions, hindrances
+from hashell.stack.pengine.nodes import is_node_available
+from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause
+from hashell.status.why.bans import ban_causes, contributions
 from hashell.status.why.failures import name_of
-from hashell.status.why.followed import followed_causes
+from hashell.status.why.followed import colocation_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
@@ -25,7 +25,7 @@ def score_on(rsc: Resource, node: Node) -> int:
 
 def candidates(case: Case, rsc: Resource) -> list[Node]:
     """Return the nodes that could run the resource, highest score first."""
-    usable = [node for node in case.ws.nodes if node_ok(node) and score_on(rsc, node) >= 0]
+    usable = [node for node in case.ws.nodes if is_node_available(node) and score_on(rsc, node) >= 0]
     return sorted(usable, key=lambda node: -score_on(rsc, node))
 
 
@@ -40,8 +40,8 @@ def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[C
         return [Cause(kind="container", node=node.name, text=text, because=tuple(deeper[:1]))]
     others = [other for other in candidates(case, rsc) if other is not node]
     if not others:
-        followed = followed_causes(case, rsc, node, lambda other: here_causes(case, other, node, depth + 1), depth)
-        return followed or _below(case, rsc, node) or _only_node(case, rsc, node)
+        followed = colocation_causes(case, rsc, node, lambda other: here_causes(case, other, node, depth + 1), depth)
+        return followed or _negative_alternative_causes(case, rsc, node) or _only_node(case, rsc, node)
     own, best = score_on(rsc, node), others[0]
     rival = score_on(rsc, best)
     if own > rival:
@@ -72,9 +72,9 @@ def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
     return f"{equal}, but {node.name} had fewer resources or comes first by name"
 
 
-def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return a cause if the best alternative node is excluded only by a finite negative score."""
-    open_to = [n for n in case.ws.nodes if n is not node and node_ok(n) and -INF < score_on(rsc, n) < 0]
+    open_to = [n for n in case.ws.nodes if n is not node and is_node_available(n) and -INF < score_on(rsc, n) < 0]
     best = max(open_to, key=lambda other: score_on(rsc, other), default=None)
     if best is None:
         return []
@@ -83,7 +83,7 @@ def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
         f"{node.name} has the highest score, {score_text(own)}; {best.name} has {rival}, and a negative score "
         "excludes a node"
     )
-    against = tuple(below_causes(case, rsc, best)[:2])
+    against = tuple(negative_contributions(case, rsc, best)[:2])
     return [Cause(kind="score", node=node.name, value=own, text=text, because=against)]
 
 
@@ -92,37 +92,37 @@ def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
     if not others:
         return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node")]
-    each = [sorted(hindrances(case, rsc, other), key=_is_of_another)[:1] for other in others]
+    each = [sorted(ban_causes(case, rsc, other), key=_is_due_to_dependent)[:1] for other in others]
     if not all(each):
         return []
     alike: dict[tuple[str, str, str], Cause] = {}
     for [cause] in each:
         alike.setdefault((cause.kind, cause.id, cause.text), cause)
     found = list(alike.values())
-    if any(_is_of_another(cause) and follows(cause) for cause in found):
+    if any(_is_due_to_dependent(cause) and is_soft_cause(cause) for cause in found):
         return found
-    both = " and its colocated resources" if any(map(_is_of_another, found)) else ""
+    both = " and its colocated resources" if any(map(_is_due_to_dependent, found)) else ""
     text = f"{node.name} is the only node that can run it{both} now"
     return [Cause(kind="only-node", node=node.name, text=text, because=tuple(found))]
 
 
-def _is_of_another(cause: Cause) -> bool:
+def _is_due_to_dependent(cause: Cause) -> bool:
     return cause.kind in (Kind.DEPENDENT, AVOIDED)
 
 
-def below_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def negative_contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return the negative contributions to the resource's score on the node."""
     return [cause for cause in contributions(case, rsc, node) if (cause.value or 0) < 0]
 
 
 def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Return the reasons why a resource that is not stopped is not placed on this node."""
-    found = hindrances(case, rsc, node)
+    found = ban_causes(case, rsc, node)
     if found:
         return found
     own = score_on(rsc, node)
     if own < 0:
-        return below_causes(case, rsc, node) or [
+        return negative_contributions(case, rsc, node) or [
             Cause(kind="score", node=node.name, value=own, text=f"its score there is {score_text(own)}")
         ]
     chosen = rsc.assigned_node.node if rsc.assigned_node is not None else None
@@ -158,7 +158,7 @@ def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
             )
         ]
     positive = [cause for cause in gains if (cause.value or 0) > 0]
-    negative = below_causes(case, rsc, node)
+    negative = negative_contributions(case, rsc, node)
     text = f"{chosen.name} has the higher score: {score_text(better)}, {node.name} has {score_text(own)}"
     return [
         Cause(
@@ -175,7 +175,7 @@ def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
 
 def leave_causes(case: Case, rsc: Resource, old: Node, new: Node) -> list[Cause]:
     """Return the reasons why the resource moves from node `old` to `new`."""
-    found = hindrances(case, rsc, old)
+    found = ban_causes(case, rsc, old)
     if found:
         return found
     return not_there_causes(case, rsc, old) or here_causes(case, rsc, new)

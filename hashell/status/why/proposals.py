@@ -10,32 +10,35 @@ from hashell.model.advice import commands_in
 from hashell.status.why.answer import Cause, Explanation, walk
 
 # The kinds of answer that may indicate a problem.
-_AMISS = ("stopped", "unmanaged", "waits", "failures", "changes")
+_PROBLEM_QUESTIONS = ("stopped", "unmanaged", "waits", "failures", "changes")
 _CLEANUP = re.compile(r"resource cleanup \S+")
 
 
-def proposals(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
+def suggest_commands(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
     """Return the suggested shell commands, most helpful first; none for a healthy resource.
 
     `places` maps the resource's active nodes to whether it is promoted there. A ban from another node or a limit on
     promotions is not a problem, and lifting it could interrupt the resource.
     """
-    amiss = [*_AMISS] if places else [*_AMISS, "not-there"]
+    amiss = [*_PROBLEM_QUESTIONS] if places else [*_PROBLEM_QUESTIONS, "not-there"]
     if not any(places.values()):
         amiss.append("role")
     found = _remedies(
-        cause for each in explanation.answers for cause in each.causes if each.question in amiss or _failed(cause)
+        cause
+        for each in explanation.answers
+        for cause in each.causes
+        if each.question in amiss or _is_failure_ban(cause)
     )
-    return _together(dict.fromkeys(command for command in found if "…" not in command))
+    return _merge_cleanups(dict.fromkeys(command for command in found if "…" not in command))
 
 
-def by_hand(explanation: Explanation) -> list[str]:
+def list_manual_repairs(explanation: Explanation) -> list[str]:
     """Return the manual repairs needed before any suggested command can help, such as installing a package."""
     causes = [cause for each in explanation.answers for cause in walk(each.causes)]
     return list(dict.fromkeys(cause.first for cause in causes if cause.first and not commands_in(cause.first)))
 
 
-def _together(commands: Iterable[str]) -> list[str]:
+def _merge_cleanups(commands: Iterable[str]) -> list[str]:
     """Merge per-node cleanups of the same resource into one command."""
     kept = [(command, _CLEANUP.match(command)) for command in commands]
     names = Counter(cleanup[0] for _, cleanup in kept if cleanup)
@@ -44,7 +47,7 @@ def _together(commands: Iterable[str]) -> list[str]:
     )
 
 
-def _failed(cause: Cause) -> bool:
+def _is_failure_ban(cause: Cause) -> bool:
     """Return whether the cause is a ban after a failure, which needs a remedy even if the resource just moves."""
     return cause.kind == "failure-ban"
 

@@ -9,8 +9,8 @@ from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.kinds import Role, parse_role
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Answer, Cause
-from hashell.status.why.bans import going_down, location_name, ticket_cause
-from hashell.status.why.companions import placed
+from hashell.status.why.bans import location_name, pending_stop_cause, ticket_cause
+from hashell.status.why.companions import assigned_node_names
 from hashell.status.why.failures import name_of
 from hashell.status.why.waiting import unrunnable_causes
 
@@ -27,8 +27,10 @@ def role_answer(case: Case, rsc: Resource) -> Answer | None:
     name, node = rsc.display_id(), rsc.assigned_node.node
     instance = _instance(rsc)
     if rsc.next_role == Role.PROMOTED:
-        return Answer(question="role", text=_promoted_text(case, rsc), causes=tuple(_promoted(case, rsc, instance)))
-    causes = _not_promoted(case, rsc, instance)
+        return Answer(
+            question="role", text=_promoted_text(case, rsc), causes=tuple(_promotion_causes(case, rsc, instance))
+        )
+    causes = _no_promotion_causes(case, rsc, instance)
     word = "is going to be demoted" if rsc.orig_role == Role.PROMOTED else "is not promoted"
     return Answer(question="role", text=f"{name} {word} on {node.name}", causes=tuple(causes))
 
@@ -52,7 +54,7 @@ def _promoted_text(case: Case, rsc: Resource) -> str:
     return f"{name} is going to be promoted on {node}"
 
 
-def _promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
+def _promotion_causes(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     for action in rsc.actions_by_task.get("promote", ()):
         if not action.optional and not action.runnable:
             return unrunnable_causes(case, action)
@@ -118,7 +120,7 @@ def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
                 )
     for written in case.facts(instance, Kind.PROMOTED_WITH):
         if written.other is not None and written.node is node and written.value:
-            where = placed(written.other) or "no node"
+            where = assigned_node_names(written.other) or "no node"
             found.append(
                 Cause(
                     kind=written.kind,
@@ -132,7 +134,7 @@ def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     return found
 
 
-def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
+def _no_promotion_causes(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     assert rsc.assigned_node is not None
     clone, node = rsc.top(), rsc.assigned_node.node
     if parse_role(rsc.meta.get("target-role")) == Role.UNPROMOTED:
@@ -150,7 +152,7 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
         if constraint.role == Role.PROMOTED and (not constraint.ticket.granted or constraint.ticket.standby):
             return [ticket_cause(case, clone, constraint.id)]
     for location in (*instance.location_constraints, *clone.location_constraints):
-        if any(entry.node is node for entry in location.nodes) and (cause := going_down(location.id, node)):
+        if any(entry.node is node for entry in location.nodes) and (cause := pending_stop_cause(location.id, node)):
             return [cause]
     scores = _scores(case, rsc, instance)
     if instance.promotion_priority < 0:
@@ -185,10 +187,10 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
                 because=tuple(scores),
             )
         ]
-    return [_outdone(case, clone, node)]
+    return [_promoted_max_cause(case, clone, node)]
 
 
-def _outdone(case: Case, clone: Resource, node: Node) -> Cause:
+def _promoted_max_cause(case: Case, clone: Resource, node: Node) -> Cause:
     """Return the cause for an instance that is not promoted because promoted-max is reached."""
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max

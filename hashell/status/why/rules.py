@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from hashell.model.dates import DateTime
 
 
-def expired(rule: _Element, now: DateTime) -> bool:
+def is_rule_expired(rule: _Element, now: DateTime) -> bool:
     """Return whether any end date in the rule has passed."""
     for element in rule.iter("date_expression"):
         end = parse_date(element.get("end"), now) if element.get("operation") in ("lt", "in_range") else None

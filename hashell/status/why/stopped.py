@@ -9,10 +9,10 @@ from hashell.model.values import is_true
 from hashell.stack.pengine.kinds import MultiplyActive, Role, Variant, parse_role
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Cause, shortest_first, walk
-from hashell.status.why.bans import DEEPEST, hindrances, ticket_cause
+from hashell.status.why.bans import MAX_CAUSE_DEPTH, ban_causes, ticket_cause
 from hashell.status.why.failures import failure_causes, name_of
 from hashell.status.why.nodes import maintenance
-from hashell.status.why.waiting import several_nodes, start_hindrances
+from hashell.status.why.waiting import blocked_start_causes, multiple_active_cause
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
@@ -51,7 +51,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
         beside = rsc.parent.children if rsc.parent is not None else [rsc]
         for each in beside:
             if case.facts(each, Kind.MULTIPLE):
-                cause = several_nodes(each)
+                cause = multiple_active_cause(each)
                 found.append(
                     Cause(
                         kind=cause.kind,
@@ -137,17 +137,17 @@ def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
     if wanted is not None:
         return [wanted]
     if case.facts(rsc, Kind.MULTIPLE) and rsc.multiply_active_policy == MultiplyActive.STOP:
-        return [several_nodes(rsc)]
+        return [multiple_active_cause(rsc)]
     found = [cause for entry in case.facts(rsc, Kind.ON_FAIL_STOP) for cause in failure_causes(case, rsc, entry, None)]
     if found:
         return shortest_first(found)
     if rsc.assigned_node is not None:
-        return start_hindrances(case, rsc, depth)
+        return blocked_start_causes(case, rsc, depth)
     nodes = [node for node in ws.nodes if not node.is_pacemaker_remote()] or ws.nodes
-    return _everywhere([(node.name, hindrances(case, rsc, node, depth)) for node in nodes])
+    return _combine_node_causes([(node.name, ban_causes(case, rsc, node, depth)) for node in nodes])
 
 
-def _everywhere(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
+def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
     """Return the causes common to all nodes or, if there are none, the decisive cause for each node."""
     if not by_node:
         return [Cause(kind="no-nodes", text="there are no nodes")]
@@ -165,7 +165,7 @@ def _everywhere(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
 
 def _collective(case: Case, rsc: Resource, depth: int) -> list[Cause]:
     """Return why a group, clone or bundle is stopped, based on its first stopped member."""
-    if depth > DEEPEST:
+    if depth > MAX_CAUSE_DEPTH:
         return []
     for leaf in rsc.leaves():
         if leaf.assigned_node is None or not leaf.managed:

@@ -10,21 +10,21 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
-from hashell.model.agentcodes import outcome_words
-from hashell.model.dates import stamp
+from hashell.model.agentcodes import describe_agent_result
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.excerpts import find_further_lines
 from hashell.model.operation.timeouts import Timeouts
-from hashell.model.secrets import without_secrets
+from hashell.model.secrets import redact_configuration
 from hashell.model.values import integer_of
-from hashell.model.xmltext import literal
-from hashell.status.board.notices import joining
+from hashell.model.xmltext import xpath_literal
+from hashell.status.board.notices import describe_pending_node
 from hashell.status.history.operations import operation_name, runs_of
 from hashell.status.simulation.forgiven import members
 from hashell.status.times import host_moment
 from hashell.status.why.explain import explain_resource
-from hashell.status.why.fenced import headline, story_of
-from hashell.status.why.proposals import by_hand, proposals
+from hashell.status.why.fenced import describe_fencing, headline
+from hashell.status.why.proposals import list_manual_repairs, suggest_commands
 
 if TYPE_CHECKING:
     from hashell.client.fencing import FencingEvent
@@ -37,7 +37,7 @@ _TAKEN_OVER = 20
 
 
 @dataclass
-class Story:
+class DetailReport:
     """A detail view: titled `sections` of lines, and suggested shell `commands` with the most helpful first.
 
     `by_hand` lists the manual repairs that must precede the commands.
@@ -51,9 +51,9 @@ class Story:
     def add(self, heading: str, lines: Iterable[str]) -> None:
         """Append a section unless it is empty, masking any secrets from the configuration or logs."""
         if text := "\n".join(lines):
-            self.sections.append((heading, without_secrets(text).split("\n")))
+            self.sections.append((heading, redact_configuration(text).split("\n")))
 
-    def help_with(self, *commands: str) -> None:
+    def suggest_commands(self, *commands: str) -> None:
         self.commands += [command for command in commands if command and command not in self.commands]
 
     def text(self) -> str:
@@ -70,17 +70,17 @@ def no_logs(_words: tuple[str, ...], _when: float) -> list[str]:
     return []
 
 
-def resource_story(
+def build_resource_details(
     shot: Snapshot, name: str, node: str = "", logs: LogReader = no_logs, called: Callable[[str], str] = str
-) -> Story:
+) -> DetailReport:
     """Return the details of a resource, optionally on one node. `called` renders a command for the front end."""
-    story = Story(f"{name} on {node}" if node else name)
+    story = DetailReport(f"{name} on {node}" if node else name)
     assert shot.cib is not None
     try:
         explanation = explain_resource(shot.cib, name, node)
         story.add("Why", [*_arrival(shot, name), *explanation.lines(called)])
-        story.help_with(*proposals(explanation, shot.board.places(name)))
-        story.by_hand = by_hand(explanation)
+        story.suggest_commands(*suggest_commands(explanation, shot.board.places(name)))
+        story.by_hand = list_manual_repairs(explanation)
     except HashellError as error:
         story.add("Why", str(error).splitlines())
     if any(view.veiled and view.id == name for view in shot.board.resources):
@@ -89,7 +89,8 @@ def resource_story(
     story.add(
         "Failures",
         [
-            f"{stamp(f.when)} {f.operation} on {f.node}: {f.result}" + (f", reason: {f.reason}" if f.reason else "")
+            f"{format_local_time(f.when)} {f.operation} on {f.node}: {f.result}"
+            + (f", reason: {f.reason}" if f.reason else "")
             for f in failures
         ]
         + [f"log on that node: {log}" for log in dict.fromkeys(f.log for f in failures) if log],
@@ -103,9 +104,9 @@ def resource_story(
         story.commands.insert(0, f"configure edit {name}")
         story.commands[:] = dict.fromkeys(story.commands)
     if failures:
-        story.help_with(f"resource cleanup {name}", f"resource refresh {name}")
+        story.suggest_commands(f"resource cleanup {name}", f"resource refresh {name}")
     if len(failures) > 1 or any(f.count > 1 for f in failures):
-        story.help_with(f"resource stop {name}")  # stops the failures until they can be investigated
+        story.suggest_commands(f"resource stop {name}")  # stops the failures until they can be investigated
     story.add("Configuration", _configuration(shot.cib, name.partition(":")[0]))
     when = max((f.when for f in failures), default=0)
     story.add("Log", logs((name.partition(":")[0],), float(when)))
@@ -117,19 +118,21 @@ def _arrival(shot: Snapshot, name: str) -> list[str]:
     places = list(shot.board.places(name))
     if shot.cib is None or len(places) != 1:
         return []
-    inside = f"status/node_state[@uname={literal(places[0])}]/lrm/lrm_resources/lrm_resource"
+    inside = f"status/node_state[@uname={xpath_literal(places[0])}]/lrm/lrm_resources/lrm_resource"
     histories = [each for each in shot.cib.iterfind(inside) if each.get("id") in members(shot.cib, name)]
     starts = [op for each in histories for op in each.iterfind("lrm_rsc_op[@operation='start'][@rc-code='0']")]
     came = min((integer_of(op, "last-rc-change") for op in starts), default=0)
     fenced = [
         f"{e.target} {e.done}" for e in shot.board.fencing if e.state == "success" and 0 <= came - e.when <= _TAKEN_OVER
     ]
-    return [f"{name} started on {places[0]} on {stamp(came)}, after {fenced[0]}"] if fenced else []
+    return [f"{name} started on {places[0]} on {format_local_time(came)}, after {fenced[0]}"] if fenced else []
 
 
-def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None) -> Story:
+def build_node_details(
+    shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None
+) -> DetailReport:
     """Return the details of a node: its state, resources, failures and last fencing, using `records` for history."""
-    story = Story(f"node {name}")
+    story = DetailReport(f"node {name}")
     view = next((node for node in shot.board.nodes if node.name == name), None)
     if view is None:
         story.add("State", ["this node is not known"])
@@ -137,7 +140,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     what = {
         "UNCLEAN": "it may still run resources: it has to be fenced before they start elsewhere",
         "offline": "it is not in the cluster",
-        "pending": joining("it", view.puts_down),
+        "pending": describe_pending_node("it", view.puts_down),
         "standby": "it accepts no resources until it is online again",
         "maintenance": "its resources are not managed or monitored",
     }
@@ -145,7 +148,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
     if view.ill:
         lines.append(f"unhealthy, so it accepts no resources: {view.ill}")
-        story.help_with(view.cure)
+        story.suggest_commands(view.cure)
     story.add("State", lines)
     story.add(
         "Runs here",
@@ -158,7 +161,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     story.add(
         "Failures here",
         [
-            f"{stamp(f.when)} {f.resource} {f.operation}: {f.result} {f.reason}".rstrip()
+            f"{format_local_time(f.when)} {f.resource} {f.operation}: {f.result} {f.reason}".rstrip()
             for f in shot.board.failures
             if f.node == name
         ],
@@ -170,7 +173,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     story.add(
         "Fencing",
         [
-            f"{stamp(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, requested by "
+            f"{format_local_time(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, requested by "
             f"{f.client}@{f.origin}{': ' + f.reason if f.reason else ''}"
             for f in events
         ],
@@ -178,22 +181,24 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     story.add("Attributes", [f"{a.name} = {a.value}" for a in shot.attributes if a.node == name])
     story.add("Log", logs((name,), float(max((f.when for f in events), default=0))))
     if view.state == "standby":
-        story.help_with(f"node online {name}")
+        story.suggest_commands(f"node online {name}")
     if view.state == "maintenance":
-        story.help_with(f"node ready {name}")
+        story.suggest_commands(f"node ready {name}")
     if name in shot.board.unseen:
-        story.help_with("corosync status", view.way_back())  # it may be in another partition, or stopped
+        story.suggest_commands("corosync status", view.start_command())  # it may be in another partition, or stopped
     if view.state == "UNCLEAN" and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
-        story.help_with(f"node fence {name}", f"node clearstate {name}")
+        story.suggest_commands(f"node fence {name}", f"node clearstate {name}")
     if view.state == "offline" and name not in shot.board.unseen:
-        story.help_with("corosync status" if name in shot.board.shut_out else view.way_back())
-    story.help_with(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
+        story.suggest_commands("corosync status" if name in shot.board.shut_out else view.start_command())
+    story.suggest_commands(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
     return story
 
 
-def fencing_story(event: FencingEvent, records: Records | None = None, logs: LogReader = no_logs) -> Story:
+def build_fencing_details(
+    event: FencingEvent, records: Records | None = None, logs: LogReader = no_logs
+) -> DetailReport:
     """Return the details of a fencing event, using `records` for history."""
-    story = Story(_question(event))
+    story = DetailReport(_question(event))
     story.add("Answer", _answer(event, records))
     story.add("Log", logs((event.target,), float(event.when)))
     return story
@@ -207,12 +212,12 @@ def _question(event: FencingEvent) -> str:
 
 
 def _answer(event: FencingEvent, records: Records | None) -> list[str]:
-    return [headline(event) + (f": {event.reason}" if event.reason else ""), *story_of(event, records)]
+    return [headline(event) + (f": {event.reason}" if event.reason else ""), *describe_fencing(event, records)]
 
 
-def element_story(shot: Snapshot, id: str) -> Story:
+def build_element_details(shot: Snapshot, id: str) -> DetailReport:
     """Return the details of a configuration element, such as a constraint."""
-    story = Story(id)
+    story = DetailReport(id)
     assert shot.cib is not None
     element = next((e for e in shot.cib.iter("*") if e.get("id") == id), None)
     story.add("Configuration", _configuration(shot.cib, id) or ["it does not exist any more"])
@@ -220,14 +225,16 @@ def element_story(shot: Snapshot, id: str) -> Story:
         named = [value for key, value in element.attrib.items() if key in ("rsc", "with-rsc", "first", "then")]
         story.add("Between", [str(value) for value in named])
         if id.startswith(("cli-ban-", "cli-prefer-")) and element.get("rsc"):
-            story.help_with(f"resource clear {element.get('rsc')}")
-        story.help_with(f"configure delete {id}")
+            story.suggest_commands(f"resource clear {element.get('rsc')}")
+        story.suggest_commands(f"configure delete {id}")
     return story
 
 
-def text_story(title: str, lines: list[str], logs: LogReader, words: tuple[str, ...], when: float) -> Story:
+def build_event_details(
+    title: str, lines: list[str], logs: LogReader, words: tuple[str, ...], when: float
+) -> DetailReport:
     """Return details that consist of `lines` and the log lines near `when` that contain any of `words`."""
-    story = Story(title)
+    story = DetailReport(title)
     story.add("What", lines)
     story.add("Log", logs(words, when))
     return story
@@ -242,8 +249,8 @@ def _operations(cib: etree._Element, when: float, name: str, node: str) -> list[
     ]
     runs.sort(key=lambda run: (run.when, run.call))
     return [
-        f"{stamp(run.when)} {operation_name(run.task, run.interval)} on {run.node}: "
-        f"{outcome_words(run.rc, run.status)}, took {run.took} ms of {run.timeout} ms"
+        f"{format_local_time(run.when)} {operation_name(run.task, run.interval)} on {run.node}: "
+        f"{describe_agent_result(run.rc, run.status)}, took {run.took} ms of {run.timeout} ms"
         for run in runs[-12:]
     ]
 

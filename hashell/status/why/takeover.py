@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.status.simulation.survive import Loss, Survival, at
+from hashell.status.simulation.survive import Loss, Survival, current_or_planned_node
 from hashell.status.takeover import takeovers
 from hashell.status.times import host_now
 from hashell.status.why.answer import Answer, Cause
@@ -22,17 +22,17 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):
         return []
-    if said := _not_taken_over(cib, takeover.resource, spare=lease.spare):
+    if said := _explain_no_failover(cib, takeover.resource, spare=lease.spare):
         return [Answer(question="node-lost", text=f"{takeover.resource} {said}")]
     causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()
     return [Answer(question="node-lost", text=f"{takeover.resource} {takeover.text(lease.under(cib))}", causes=causes)]
 
 
-def _not_taken_over(cib: _Element, name: str, *, spare: bool) -> str:
+def _explain_no_failover(cib: _Element, name: str, *, spare: bool) -> str:
     """Return why the resource would not fail over even after fencing, or "" if it would."""
     survival = Survival(cib, 0, host_now())
     top = next((top for top in survival.usual.resources if top.id == name), None)
-    nodes = {node for leaf in top.leaves() if (node := at(leaf))} if top is not None else set()
+    nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))} if top is not None else set()
     if top is None or len(nodes) != 1:
         return ""
     if not any(leaf.managed for leaf in top.leaves()):

@@ -8,7 +8,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.ids import base_name
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values import integer_of
-from hashell.status.times import clock
+from hashell.status.times import format_clock
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -20,28 +20,28 @@ _DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote":
 MIGRATING = ("migrate_to", "migrate_from")
 
 
-def begun(case: Case, rsc: Resource) -> str:
+def describe_pending_operation(case: Case, rsc: Resource) -> str:
     """Describe the resource's pending operation, as in `web is being started on node3 (since …)`, or return ""."""
     node, task = rsc.pending_node, rsc.pending_action or ""
     if node is None or not node.online or task not in (*_DONE, *MIGRATING):
         return ""
     operation = _pending(case, rsc, node, task)
-    deed = f"{_DONE[task]} on {node.name}" if task in _DONE else f"migrated{_way(operation)}"
+    deed = f"{_DONE[task]} on {node.name}" if task in _DONE else f"migrated{_describe_route(operation)}"
     said = f"{rsc.display_id()} is being {deed}"
     since = integer_of(operation, "last-rc-change") if operation is not None else 0
     if not since:
         return said
     most = Timeouts(case.ws.cib, case.ws.now).of(base_name(rsc.xml_id()), task)
-    return f"{said} (since {clock(since, case.ws.now.epoch())}, timeout {most // 1000} s)"
+    return f"{said} (since {format_clock(since, case.ws.now.epoch())}, timeout {most // 1000} s)"
 
 
-def _way(migration: _Element | None) -> str:
+def _describe_route(migration: _Element | None) -> str:
     if migration is None or not migration.get("migrate_target"):
         return ""
     return f" from {migration.get('migrate_source')} to {migration.get('migrate_target')}"
 
 
-def probed(case: Case, rsc: Resource) -> str:
+def describe_pending_probes(case: Case, rsc: Resource) -> str:
     """Describe the resource's pending probes, or return "" if there are none."""
     nodes = [node.name for node in case.ws.nodes if node.online and _pending(case, rsc, node, "monitor") is not None]
     return f"the state of {rsc.display_id()} is not known yet: it is being probed on {' '.join(nodes)}" if nodes else ""

@@ -8,7 +8,7 @@ from hashell.stack.pengine.create.actions import effective_quorum_policy
 from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Cause, shortest_first
-from hashell.status.why.bans import DEEPEST
+from hashell.status.why.bans import MAX_CAUSE_DEPTH
 from hashell.status.why.nodes import node_causes
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def required(rsc: Resource, *tasks: str) -> list[Action]:
     return [a for task in tasks for a in rsc.actions_by_task.get(task, ()) if not a.optional]
 
 
-def start_hindrances(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
+def blocked_start_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
     """Return the reasons why a needed start or promotion is not runnable; empty if it is.
 
     Without quorum, the scheduler makes a start optional, so optional starts of stopped resources are included.
@@ -69,7 +69,7 @@ def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]
             return [quorum_cause(case, case.ws.no_quorum_policy)]
     if action.node is not None:
         found += node_causes(case, action.node)
-    if found or depth > DEEPEST:
+    if found or depth > MAX_CAUSE_DEPTH:
         return found
     for loss in case.losses(action):
         if loss.flag == Act.RUNNABLE and loss.cause is not None and loss.cause.rsc is not rsc:
@@ -91,11 +91,11 @@ def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: 
         found: list[Cause] = []
         for loss in case.losses(cause):
             if loss.cause is not None and loss.flag == Act.RUNNABLE and loss.cause.rsc not in (first, then):
-                found += _blocker(case, cause, loss.cause, loss.id, depth + 1) if depth < DEEPEST else []
+                found += _blocker(case, cause, loss.cause, loss.id, depth + 1) if depth < MAX_CAUSE_DEPTH else []
         return found
     state = _STATES.get(cause.task, cause.task)
     deeper = case.unmanaged_causes(first) if cause.task in ("stop", "demote") else []
-    deeper = deeper or (case.stopped_causes(first, depth + 1) if depth < DEEPEST else [])
+    deeper = deeper or (case.stopped_causes(first, depth + 1) if depth < MAX_CAUSE_DEPTH else [])
     if colocation:
         return [
             Cause(
@@ -202,7 +202,7 @@ def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
     for entry in case.facts(rsc, Kind.PARAMETERS):
         found.append(Cause(kind=entry.kind, id=entry.id, text="its parameters have changed since it was started"))
     if len(rsc.active_nodes) > 1:
-        found.append(several_nodes(rsc))
+        found.append(multiple_active_cause(rsc))
     for inside in rsc.launched:
         if inside.failed:
             found.append(
@@ -215,7 +215,7 @@ def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
     return found
 
 
-def several_nodes(rsc: Resource) -> Cause:
+def multiple_active_cause(rsc: Resource) -> Cause:
     where = ", ".join(node.name for node in rsc.active_nodes)
     policy = rsc.multiply_active_policy
     return Cause(

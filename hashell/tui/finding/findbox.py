@@ -8,8 +8,8 @@ from typing import ClassVar
 from textual.binding import Binding
 from textual.widgets import Input, OptionList
 
-from hashell.tui.finding.shellwords import ALL, LEVELS, ShellWords
-from hashell.tui.finding.things import fitting
+from hashell.tui.finding.shellwords import ALL, LEVELS, CommandCompletions
+from hashell.tui.finding.things import match_items
 from hashell.tui.studio.picklist import Item, PickList
 
 _FILL = "fill "
@@ -25,18 +25,18 @@ class FindBox(PickList):
     widest: ClassVar = 34
     BINDINGS: ClassVar = [Binding("tab", "fill", "Complete", priority=True, show=False)]
 
-    def __init__(self, things: Sequence[Item], words: ShellWords) -> None:
+    def __init__(self, things: Sequence[Item], words: CommandCompletions) -> None:
         hint = "a service, node, action or shell command …"
         super().__init__("Find an object or action", self._found, hint=hint)
         self._things, self._words = things, words
 
     def _found(self, text: str) -> list[Item]:
         """Return the matches for `text`, followed by hashell commands that contain its words anywhere."""
-        found, command = self._beginning(text), " ".join(text.split())
+        found, command = self._primary_matches(text), " ".join(text.split())
         known = [(f"{_FILL}{name}", name, about) for name, about in self._words.after(ALL) if name != command]
-        return [*found, *(item for item in fitting(known, text) if item not in found)] if command else found
+        return [*found, *(item for item in match_items(known, text) if item not in found)] if command else found
 
-    def _beginning(self, text: str) -> list[Item]:
+    def _primary_matches(self, text: str) -> list[Item]:
         head, _, word = text.rpartition(" ")
         for each in filter(self._words.wants, (head, LEVELS, ALL)):
             self.run_worker(self._words.ask(each, self.renew), group="words")
@@ -45,7 +45,7 @@ class FindBox(PickList):
             for each, about in self._words.after(head)
             if text.strip() and each.startswith(word) and each != word
         ]
-        found = fitting(self._things, text)
+        found = match_items(self._things, text)
         if not self._words.is_command(text):
             return [*found, *proposals]
         command = " ".join(text.split())

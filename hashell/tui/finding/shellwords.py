@@ -11,14 +11,14 @@ from hashell.stack.interpreter import python_command
 from hashell.tui.allowlist import allows_prefix
 
 # Timeout for a completion request, in seconds.
-_PATIENCE = 10.0
+_TIMEOUT = 10.0
 # The completions of this command are the shell's levels.
 LEVELS = "cd"
 # Special prefix that lists the commands of all levels.
 ALL = "*"
 
 
-class ShellWords:
+class CommandCompletions:
     """A cache of next-word completions by command prefix, filled on demand by a child process."""
 
     def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
@@ -51,7 +51,7 @@ class ShellWords:
         words = " ".join(head.split())
         self._asked.add(words)
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_TIMEOUT):
                 self._known[words] = await self._proposals(words)
         except (OSError, TimeoutError):
             self._asked.discard(words)  # retry on the next key press

@@ -19,25 +19,25 @@ from hashell.tui.studio.keys import COMMANDS as OF_THE_CONFIGURATION
 from hashell.tui.studio.picklist import Item
 
 # Maximum number of results.
-_MOST = 200
+_MAX_RESULTS = 200
 # Actions that make no sense inside the find box.
 _NOT_HERE = ("find", "quit", "leave")
 
 
-def of_the_board(board: Board, cib: etree._Element | None) -> list[Item]:
+def board_items(board: Board, cib: etree._Element | None) -> list[Item]:
     """Return search items for the nodes and resources with their state, then for all other configuration objects."""
     nodes = [(f"show {node.name}", node.name, f"node, {node.state}, runs {node.running}") for node in board.nodes]
-    resources = {view.id.partition(":")[0]: _about(view) for view in board.resources}
+    resources = {view.id.partition(":")[0]: _describe_resource(view) for view in board.resources}
     services = [(f"show {name}", name, about) for name, about in resources.items()]
-    return [*nodes, *services, *_configured(cib, {name for _, name, _ in (*nodes, *services)})]
+    return [*nodes, *services, *_configuration_items(cib, {name for _, name, _ in (*nodes, *services)})]
 
 
-def _about(view: ResourceView) -> str:
+def _describe_resource(view: ResourceView) -> str:
     place = " on ".join(filter(None, (view.state, " ".join(view.nodes))))
     return f"{view.agent or view.kind}, {place}"
 
 
-def _configured(cib: etree._Element | None, known: set[str]) -> Iterator[Item]:
+def _configuration_items(cib: etree._Element | None, known: set[str]) -> Iterator[Item]:
     configuration = cib.find("configuration") if cib is not None else None
     if cib is None or configuration is None:
         return
@@ -49,7 +49,7 @@ def _configured(cib: etree._Element | None, known: set[str]) -> Iterator[Item]:
             yield f"{place} {entry.id}", sentences.get(entry.id, entry.title), entry.id
 
 
-def of_the_draft(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
+def draft_items(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
     """Return search items for the objects in the editor. `titles` are their display names."""
     return [
         (f"open {entry.id}", title, entry.about if title == entry.title else entry.id)
@@ -57,38 +57,38 @@ def of_the_draft(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
     ]
 
 
-def actions(drawing: bool, can_change: bool) -> list[Item]:
+def action_items(drawing: bool, can_change: bool) -> list[Item]:
     """Return search items for key actions, the current screen's first. Changes are included only with `can_change`."""
     tabs_last = sorted(COMMANDS, key=lambda c: c.action.startswith("tab("))
     board = [
         (f"key {c.action}", f"{c.title} ({c.label})", c.help)
         for c in tabs_last
-        if _is_for(c) and (can_change or not c.changes)
+        if _is_searchable(c) and (can_change or not c.changes)
     ]
     configuration = [
         (f"draw {c.action}", f"{c.title} ({c.label})", c.help)
         for c in OF_THE_CONFIGURATION
-        if _is_for(c) and (can_change or c.group == "View") and (drawing or c.action not in _on_the_board())
+        if _is_searchable(c) and (can_change or c.group == "View") and (drawing or c.action not in _board_actions())
     ]
     return [*configuration, *board] if drawing else [*board, *configuration]
 
 
-def _is_for(command: Command) -> bool:
+def _is_searchable(command: Command) -> bool:
     return command.action.partition("(")[0] not in _NOT_HERE
 
 
-def _on_the_board() -> set[str]:
+def _board_actions() -> set[str]:
     """Return the board's action names, which take precedence there over editor actions of the same name."""
     return {command.action for command in COMMANDS}
 
 
-def fitting(items: Sequence[Item], text: str) -> list[Item]:
+def match_items(items: Sequence[Item], text: str) -> list[Item]:
     """Return the items that contain all words of `text`, best match first. An empty text matches everything."""
     words = text.lower().split()
     if not words:
-        return list(items[:_MOST])
+        return list(items[:_MAX_RESULTS])
     ranked = [(_rank(item, words), number) for number, item in enumerate(items)]
-    return [items[number] for rank, number in sorted(ranked) if rank < _NONE][:_MOST]
+    return [items[number] for rank, number in sorted(ranked) if rank < _NONE][:_MAX_RESULTS]
 
 
 _NONE = 1_000

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from hashell.lightclass import dataclass, replace
 from hashell.status.board.views import Board
-from hashell.status.past.moments import Kind, Moment, about
+from hashell.status.past.moments import Kind, TimelineEntry, mention_pattern
 from hashell.tui.studio.picklist import Item
 
 _KINDS = {
@@ -22,7 +22,7 @@ _EVERYTHING = "everything, including logs"
 
 
 @dataclass(frozen=True)
-class Choice:
+class HistoryFilter:
     """A history filter. Empty fields match everything; `logs` includes log messages."""
 
     kind: str = ""
@@ -31,16 +31,16 @@ class Choice:
     logs: bool = False
 
     def __bool__(self) -> bool:
-        return self != Choice()
+        return self != HistoryFilter()
 
     def __str__(self) -> str:
         parts = [_KINDS[Kind(self.kind)]] if self.kind else [_EVERYTHING] if self.logs else []
         parts += [f"about {self.name}"] if self.name else []
         return ", ".join([*parts, *([f"with “{self.text}”"] if self.text else [])])
 
-    def of(self, moments: Iterable[Moment], parts: Mapping[str, set[str]]) -> list[Moment]:
+    def of(self, moments: Iterable[TimelineEntry], parts: Mapping[str, set[str]]) -> list[TimelineEntry]:
         """Return the events that match the filter. `parts` maps each group or clone to its members."""
-        wanted = about(parts.get(self.name, {self.name}) | {self.name}) if self.name else None
+        wanted = mention_pattern(parts.get(self.name, {self.name}) | {self.name}) if self.name else None
         text = self.text.lower()
         return [
             one
@@ -50,7 +50,7 @@ class Choice:
             and text in one.text.lower()
         ]
 
-    def with_item(self, value: str) -> Choice:
+    def with_item(self, value: str) -> HistoryFilter:
         """Return a copy of the filter with the selected pick-list item applied."""
         what, _, word = value.partition(" ")
         match what:
@@ -67,14 +67,14 @@ def parts_of(board: Board) -> dict[str, set[str]]:
     return {view.id: board.parts(view) for view in board.resources if view.kind != "primitive"}
 
 
-def items(board: Board, text: str) -> list[Item]:
+def filter_choices(board: Board, text: str) -> list[Item]:
     """Return the filter choices that match `text`, followed by a free-text search for it."""
     words = text.lower().split()
-    found = [item for item in _every(board) if all(word in f"{item[1]} {item[2]}".lower() for word in words)]
+    found = [item for item in _all_choices(board) if all(word in f"{item[1]} {item[2]}".lower() for word in words)]
     return [*found, *([(f"text {text}", f"“{text}”", "events containing this text")] if text.strip() else [])]
 
 
-def _every(board: Board) -> Iterator[Item]:
+def _all_choices(board: Board) -> Iterator[Item]:
     for kind, words in _KINDS.items():
         yield f"kind {kind}", kind, words
     yield "logs", "everything", "include log messages"

@@ -13,16 +13,16 @@ from typing import Any
 
 from hashell.client.fencing import FencingEvent
 from hashell.client.source import FileSource
-from hashell.stack.interpreter import python_command, with_our_code
-from hashell.status.past.moments import Moment
-from hashell.status.past.service import moment_of
-from hashell.tui.sources import Watched
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.status.past.moments import TimelineEntry
+from hashell.status.past.service import decode_entry
+from hashell.tui.sources import MonitorTarget
 
 # Maximum length of a line from the child process, in bytes.
 _LONGEST = 1 << 27
 
 
-def place_of(watched: Watched, members: Sequence[str]) -> tuple[str, list[str]]:
+def history_location(watched: MonitorTarget, members: Sequence[str]) -> tuple[str, list[str]]:
     """Return the type and location of a cluster's history, for the child process. `members` are its node names."""
     source = watched.source
     if isinstance(source, FileSource):
@@ -34,19 +34,19 @@ def place_of(watched: Watched, members: Sequence[str]) -> tuple[str, list[str]]:
     return "hosts", list(watched.hosts(members))
 
 
-class Historian:
+class HistoryLoader:
     """A client of the history process that collects its events. `on_told` is called when more arrive."""
 
     def __init__(self, on_told: Callable[[], None]) -> None:
         self._on_told = on_told
         self._process: asyncio.subprocess.Process | None = None
         self._answers: dict[int, asyncio.Future[list[str]]] = {}
-        self._parts: dict[str, dict[str, Moment]] = {}
+        self._parts: dict[str, dict[str, TimelineEntry]] = {}
         self.until = 0.0  # time up to which logs have been read, in epoch seconds
         self.gaps: list[str] = []
         self.whole = False
 
-    def moments(self) -> list[Moment]:
+    def moments(self) -> list[TimelineEntry]:
         return [moment for part in self._parts.values() for moment in part.values()]
 
     async def run(self, kind: str, what: Sequence[str], start: float) -> None:
@@ -54,7 +54,7 @@ class Historian:
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
             *python_command("hashell.status.past.service"),
-            env=with_our_code(os.environ),
+            env=with_hashell_pythonpath(os.environ),
             stdin=asyncio.subprocess.PIPE,
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.DEVNULL,
@@ -91,7 +91,7 @@ class Historian:
         part = self._parts.setdefault(told["part"], {})
         if told.get("anew"):
             part.clear()
-        part.update((moment.key, moment) for moment in map(moment_of, told.get("moments", ())))
+        part.update((moment.key, moment) for moment in map(decode_entry, told.get("moments", ())))
         self.until = max(self.until, told.get("until", 0.0))
         self.gaps = told.get("gaps") or self.gaps
         self.whole = told.get("whole", False)
@@ -99,7 +99,7 @@ class Historian:
 
     # -- queries ------------------------------------------------------------------------------------------------
 
-    async def explain(self, moment: Moment, fencing: FencingEvent | None) -> list[str]:
+    async def explain(self, moment: TimelineEntry, fencing: FencingEvent | None) -> list[str]:
         """Return the lines that explain a history event."""
         event = asdict(fencing) if fencing is not None else None
         return await self._ask(question="explain", moment=asdict(moment), fencing=event)

@@ -17,16 +17,16 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.client.fencing import FencingEvent
-from hashell.model.dates import stamp
-from hashell.status.board.notices import count_of
+from hashell.model.dates import format_local_time
+from hashell.status.board.notices import format_problem_count
 from hashell.status.history.liverecords import PERIOD
-from hashell.status.past.moments import Kind, Moment, age, one_line
+from hashell.status.past.moments import Kind, TimelineEntry, age, merge_timeline
 from hashell.tui.grid import Grid, Row
-from hashell.tui.header import Piece, footer_text, heading_text
+from hashell.tui.header import HeaderItem, footer_text, heading_text
 from hashell.tui.keys import Command
 from hashell.tui.pages import Page
-from hashell.tui.past.choosing import Choice, items, parts_of
-from hashell.tui.past.historian import Historian, place_of
+from hashell.tui.past.choosing import HistoryFilter, filter_choices, parts_of
+from hashell.tui.past.historian import HistoryLoader, history_location
 from hashell.tui.studio.picklist import PickList
 from hashell.tui.view import ClusterView
 
@@ -43,13 +43,13 @@ _OLD = 86400.0
 # Minimum screen height for the detail pane.
 _HIGH = 34
 # Seconds that the cursor must rest before details are requested.
-_CALM = 0.25
+_DEBOUNCE_SECONDS = 0.25
 _NOW, _OLDER = "now", "older"
 
 
 def _clock(when: float, now: float) -> str:
     """Format a time compactly, omitting the date if it is today and the year if it is the current one."""
-    text, today = stamp(when), stamp(now)
+    text, today = format_local_time(when), format_local_time(now)
     return text[11:] if text[:10] == today[:10] else text[5:16] if text[:4] == today[:4] else text[:16]
 
 
@@ -73,11 +73,11 @@ class PastView(Screen[None]):
     def __init__(self, view: ClusterView, styles: dict[str, Style]) -> None:
         super().__init__()
         self._view, self._styles = view, styles
-        self._historian = Historian(self.draw)
+        self._historian = HistoryLoader(self.draw)
         self._start, self._steps = time.time() - PERIOD, 0
-        self._choice = Choice()
-        self._marked: Moment | None = None
-        self._moments: dict[str, Moment] = {}
+        self._choice = HistoryFilter()
+        self._marked: TimelineEntry | None = None
+        self._moments: dict[str, TimelineEntry] = {}
         self._drawn: object = None  # state at the last periodic redraw
         self._explained = ""  # key of the row in the detail pane, plus the problems for the "now" row
 
@@ -104,7 +104,7 @@ class PastView(Screen[None]):
 
     def _read(self) -> None:
         """Start or restart loading the history for the current period."""
-        kind, what = place_of(self._view.watched, [node.name for node in self._view.live.board.nodes])
+        kind, what = history_location(self._view.watched, [node.name for node in self._view.live.board.nodes])
         self.run_worker(self._historian.run(kind, what, self._start), group="read", exclusive=True)
 
     def _follow(self) -> None:
@@ -119,18 +119,18 @@ class PastView(Screen[None]):
         if not self.is_attached:
             return
         now, board = time.time(), self._view.live.board
-        line = one_line(self._historian.moments(), self._view.events(), self._historian.until)
+        line = merge_timeline(self._historian.moments(), self._view.events(), self._historian.until)
         shown = self._choice.of((one for one in line if one.when >= self._start), parts_of(board))
         self._moments = {one.key: one for one in shown}
         rows = [self._row(one, now) for one in self._moments.values()]
         present = Row(_NOW, (("now", "head"), ("", ""), ("", ""), (self._present(), "")), _NOW)
         grid = self.query_one(Grid)
         grid.show([present, *rows, *self._older()])
-        self._tell_about()
+        self._update_detail_pane()
         self.query_one("#past-header", Static).update(self._header())
         self.query_one("#past-state", Static).update(self._state())
 
-    def _row(self, one: Moment, now: float) -> Row:
+    def _row(self, one: TimelineEntry, now: float) -> Row:
         old = now - one.when > _OLD
         mark = "◆ " if self._marked is not None and one.key == self._marked.key else ""
         word = "bad" if one.bad and not old else "dim" if old or one.kind is Kind.LOG else ""
@@ -143,21 +143,23 @@ class PastView(Screen[None]):
         return Row(one.key, cells, one.kind, when=one.when)
 
     def _present(self) -> str:
-        return count_of(len(self._view.problems()), len(self._view.notices()))
+        return format_problem_count(len(self._view.problems()), len(self._view.notices()))
 
     def _older(self) -> list[Row]:
         """Return the row that loads older events, if there may be any."""
         if not self._start or not self._historian.whole:
             return []
-        text = f"from before {stamp(self._start)}: Enter reads more"
+        text = f"from before {format_local_time(self._start)}: Enter reads more"
         return [Row(_OLDER, (("older", "head"), ("", ""), ("", ""), (text, "mark")), _OLDER)]
 
     def _header(self) -> Text:
         name = self._view.live.board.cluster_name or self._view.watched.name
-        time_shown = Piece(f"since {stamp(self._start)}" if self._start else "full history", rank=3)
+        time_shown = HeaderItem(f"since {format_local_time(self._start)}" if self._start else "full history", rank=3)
         if self._marked is not None:
-            time_shown = Piece(f" ◆ {stamp(self._marked.when)}: d on another event compares ", "marked")
-        pieces = [Piece(name, "title", 2), Piece("history", rank=1), time_shown]
+            time_shown = HeaderItem(
+                f" ◆ {format_local_time(self._marked.when)}: d on another event compares ", "marked"
+            )
+        pieces = [HeaderItem(name, "title", 2), HeaderItem("history", rank=1), time_shown]
         return heading_text(self._view, pieces, self.app.size.width - 2, self._styles)
 
     def _state(self) -> Text:
@@ -173,18 +175,18 @@ class PastView(Screen[None]):
         return line
 
     def on_grid_moved(self) -> None:
-        self._tell_about()
+        self._update_detail_pane()
 
-    def _tell_about(self) -> None:
+    def _update_detail_pane(self) -> None:
         """Update the detail pane if the selection has changed."""
         row = self.query_one(Grid).row
         mark = "\n".join([row.key, *(self._problems() if row.kind == _NOW else ())]) if row is not None else ""
         if row is not None and mark != self._explained and self.has_class("high"):
             self._explained = mark
-            self.run_worker(self._tell_more(row), group="more", exclusive=True)
+            self.run_worker(self._load_details(row), group="more", exclusive=True)
 
-    async def _tell_more(self, row: Row) -> None:
-        await asyncio.sleep(_CALM)
+    async def _load_details(self, row: Row) -> None:
+        await asyncio.sleep(_DEBOUNCE_SECONDS)
         one = self._moments.get(row.key)
         lines = await self._lines_of(one) if one is not None else self._problems() if row.kind == _NOW else []
         self.query_one("#past-about", Static).update("\n".join(lines))
@@ -211,13 +213,13 @@ class PastView(Screen[None]):
         elif (one := self._moments.get(row.key)) is not None:
             self.run_worker(self._explain(one), group="ask", exclusive=True)
 
-    async def _explain(self, one: Moment) -> None:
-        self.app.push_screen(Page(f"{one.kind} of {stamp(one.when)}", await self._lines_of(one)))
+    async def _explain(self, one: TimelineEntry) -> None:
+        self.app.push_screen(Page(f"{one.kind} of {format_local_time(one.when)}", await self._lines_of(one)))
 
-    async def _lines_of(self, one: Moment) -> list[str]:
+    async def _lines_of(self, one: TimelineEntry) -> list[str]:
         return await self._historian.explain(one, self._fencing_of(one))
 
-    def _fencing_of(self, one: Moment) -> FencingEvent | None:
+    def _fencing_of(self, one: TimelineEntry) -> FencingEvent | None:
         """Return the fencer's record that matches a fencing event in the timeline, if any."""
         known = self._view.live.board.fencing if one.kind is Kind.FENCING else ()
         near = (event for event in known if abs(event.when - one.when) <= 10 and event.target in one.text)
@@ -227,7 +229,7 @@ class PastView(Screen[None]):
         row = self.query_one(Grid).row
         if row is None or row.kind == _OLDER:
             return
-        one = self._moments.get(row.key) or Moment(time.time(), Kind.CLUSTER, _NOW)
+        one = self._moments.get(row.key) or TimelineEntry(time.time(), Kind.CLUSTER, _NOW)
         marked, self._marked = self._marked, None
         if marked is None:
             self._marked = one
@@ -235,7 +237,7 @@ class PastView(Screen[None]):
             self.run_worker(self._compare(sorted((marked, one), key=lambda each: each.when)), group="ask")
         self.draw()
 
-    async def _compare(self, ends: Sequence[Moment]) -> None:
+    async def _compare(self, ends: Sequence[TimelineEntry]) -> None:
         cib = self._view.live.cib
         told: list[dict[str, object]] = [
             {"cib": etree.tostring(cib, encoding="unicode")}
@@ -244,7 +246,9 @@ class PastView(Screen[None]):
             for one in ends
         ]
         lines = await self._historian.compare(told)
-        self.app.push_screen(Page(f"{stamp(ends[0].when)} and {stamp(ends[1].when)} compared", lines))
+        self.app.push_screen(
+            Page(f"{format_local_time(ends[0].when)} and {format_local_time(ends[1].when)} compared", lines)
+        )
 
     def action_choose(self) -> None:
         board = self._view.live.board
@@ -255,7 +259,9 @@ class PastView(Screen[None]):
                 self.draw()
 
         hint = "a node, resource, event type or any text"
-        self.app.push_screen(PickList("Filter the history", lambda text: items(board, text), hint=hint), chosen)
+        self.app.push_screen(
+            PickList("Filter the history", lambda text: filter_choices(board, text), hint=hint), chosen
+        )
 
     def action_back(self) -> None:
         """Clear the mark; if there is none, clear the filter; if there is neither, close the screen."""
@@ -264,7 +270,7 @@ class PastView(Screen[None]):
         elif self._marked is not None:
             self._marked = None
         else:
-            self._choice = Choice()
+            self._choice = HistoryFilter()
         self.draw()
 
     def action_leave(self) -> None:

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from hashell.grammar.sentences.links import sentences_in
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.events import Event
 from hashell.status.board.problem import Problem
-from hashell.status.board.starting import coming
+from hashell.status.board.starting import group_pending_starts
 from hashell.status.board.views import Board, ResourceView
-from hashell.status.live.events import matter_of
-from hashell.tui.header import marks_of
+from hashell.status.live.events import problem_identity
+from hashell.tui.header import cluster_warnings
 from hashell.tui.tabs import COLUMNS, rows_of
 from hashell.tui.view import ClusterView
 
@@ -29,7 +29,7 @@ def summary(view: ClusterView, age: float) -> Iterator[str]:
     yield f"Cluster {name_of(view)}, monitored through {view.watched.name}."
     if view.trouble:
         yield f"STALE: {view.trouble}. What follows is {age:.0f} seconds old."
-    yield from (f"Attention: {piece.text}." for piece in marks_of(board))
+    yield from (f"Attention: {piece.text}." for piece in cluster_warnings(board))
     if board.drawn:
         yield "This is an offline configuration, without a cluster."
         return
@@ -57,29 +57,29 @@ def problem_lines(view: ClusterView) -> Iterator[str]:
         time = f" ({said})" if (said := notice.time(view.shown.when)) else ""
         yield f"Notice: {notice.text}{time}."
     if not problems and not notices:
-        yield f"{view.without_problems.capitalize()}."
-    for word, names in coming(view.live.board).items():
+        yield f"{view.empty_problems_text.capitalize()}."
+    for word, names in group_pending_starts(view.live.board).items():
         yield f"{word.capitalize()}: {', '.join(names)}."
 
 
 def changed_lines(old: Sequence[Problem], new: Sequence[Problem]) -> Iterator[str]:
     """Yield a line for each new, changed or resolved problem. A notice is reported only when it first appears."""
-    before, after = _by_matter(old), _by_matter(new)
+    before, after = _group_by_subject(old), _group_by_subject(new)
     for problem in new:
-        known = before.get(matter_of(problem))
+        known = before.get(problem_identity(problem))
         if known is None:
             yield f"{'Notice' if problem.notice else 'New problem'}: {problem.text}."
         elif problem.text not in known and problem.grave:  # events already cover minor problems
             yield f"Still a problem: {problem.text}."
     for problem in old:
-        if matter_of(problem) not in after and not problem.notice:
+        if problem_identity(problem) not in after and not problem.notice:
             yield f"Solved: {problem.text}."
 
 
-def _by_matter(problems: Sequence[Problem]) -> dict[tuple[str, ...], set[str]]:
+def _group_by_subject(problems: Sequence[Problem]) -> dict[tuple[str, ...], set[str]]:
     found: dict[tuple[str, ...], set[str]] = {}
     for problem in problems:
-        found.setdefault(matter_of(problem), set()).add(problem.text)
+        found.setdefault(problem_identity(problem), set()).add(problem.text)
     return found
 
 
@@ -120,4 +120,4 @@ def tab_lines(tab: str, view: ClusterView, now: float) -> Iterator[str]:
 
 def event_line(event: Event) -> str:
     """Format an event with words instead of arrows, which screen readers skip or read as symbols."""
-    return f"{stamp(event.when).split()[1]} {event.text.replace(' → ', ', now ')}"
+    return f"{format_local_time(event.when).split()[1]} {event.text.replace(' → ', ', now ')}"

@@ -10,20 +10,20 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.authoring.draft.log import ROLLBACK, told
-from hashell.client.login import person
+from hashell.authoring.draft.log import ROLLBACK, redact_command
+from hashell.client.login import describe_user
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import without_secrets
-from hashell.status.board.notices import count_of
+from hashell.model.secrets import redact_configuration
+from hashell.status.board.notices import format_problem_count
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
-from hashell.status.simulation.whatif import Prospect, fail_resource, lose_node
-from hashell.status.why.story import Story, node_story, resource_story
-from hashell.tui.action import Action, check_possible, command_of
-from hashell.tui.consequences import Planned, foretold, planned_action, planned_command, planned_undo
+from hashell.status.simulation.whatif import WhatIfResult, fail_resource, lose_node
+from hashell.status.why.story import DetailReport, build_node_details, build_resource_details
+from hashell.tui.action import Action, check_possible, shell_command_for
+from hashell.tui.consequences import PlannedChange, planned_action, planned_command, planned_undo, preview_change
 from hashell.tui.feed import Feed
-from hashell.tui.finding.shellwords import ShellWords
+from hashell.tui.finding.shellwords import CommandCompletions
 from hashell.tui.plain.saying import (
     changed_lines,
     event_line,
@@ -34,28 +34,28 @@ from hashell.tui.plain.saying import (
     summary,
     tab_lines,
 )
-from hashell.tui.plain.words import ACTIONS, CALLED, LOOKS, TABS, action_of, help_lines
-from hashell.tui.questions import called, effect_of, known_of, question_of
-from hashell.tui.shellcommand import meaning_of
-from hashell.tui.sources import Watched
+from hashell.tui.plain.words import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
+from hashell.tui.questions import change_label, command_warning, describe_rollback, prompt_for
+from hashell.tui.shellcommand import classify_command
+from hashell.tui.sources import MonitorTarget
 from hashell.tui.view import ClusterView
-from hashell.tui.wayback import WayBack
-from hashell.tui.ways import Ways
+from hashell.tui.wayback import PendingRollback
+from hashell.tui.ways import EndpointSelector
 
 if TYPE_CHECKING:
-    from hashell.tui.operator import Operator
-    from hashell.tui.settling import Tell
+    from hashell.tui.operator import ChangeExecutor
+    from hashell.tui.settling import ProgressCallback
 
 Say = Callable[[str], None]
 _YES = ("yes", "y")
 # Seconds between checks whether a change has been rolled back.
-_LOOK_SECONDS = 1.0
+_POLL_SECONDS = 1.0
 
 
 class PlainMonitor:
     """A line-oriented monitor. `say` prints one line; `lines` queues the input, with None for end of file."""
 
-    def __init__(self, watched: list[Watched], say: Say, *, read_only: bool = False) -> None:
+    def __init__(self, watched: list[MonitorTarget], say: Say, *, read_only: bool = False) -> None:
         self.views = [ClusterView(one) for one in watched]
         self.feeds = [self._feed(view) for view in self.views]
         self.lines: asyncio.Queue[str | None] = asyncio.Queue()
@@ -65,7 +65,7 @@ class PlainMonitor:
         self._begun = asyncio.Event()  # set once a connection has succeeded or failed
         self._changes = asyncio.TaskGroup()  # changes run here, so that input is still handled
         self._under_way: list[str] = []
-        self._backs: list[WayBack] = []  # changes that are rolled back unless the user confirms them
+        self._backs: list[PendingRollback] = []  # changes that are rolled back unless the user confirms them
         self._is_left = False
 
     @property
@@ -73,7 +73,7 @@ class PlainMonitor:
         return self.views[self.current]
 
     @property
-    def operator(self) -> Operator | None:
+    def operator(self) -> ChangeExecutor | None:
         """The executor for changes, or None in a read-only view."""
         return None if self._read_only else self.view.watched.operator
 
@@ -86,10 +86,10 @@ class PlainMonitor:
         feeds = [asyncio.ensure_future(feed.run()) for feed in self.feeds]
         try:
             async with self._changes:
-                watch = self._changes.create_task(_fail_with(feeds))
-                while (line := await self._typed()) is not None and line.strip() != "quit":
+                watch = self._changes.create_task(_propagate_feed_failure(feeds))
+                while (line := await self._read_line()) is not None and line.strip() != "quit":
                     await self._begun.wait()
-                    await self._obey(line.split())
+                    await self._dispatch(line.split())
                 watch.cancel()
                 self._is_left = True
                 self.say(
@@ -105,7 +105,7 @@ class PlainMonitor:
     # -- cluster updates ----------------------------------------------------------------------------------------
 
     def _feed(self, view: ClusterView) -> Feed:
-        ways = Ways(view)
+        ways = EndpointSelector(view)
         return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
@@ -135,7 +135,7 @@ class PlainMonitor:
 
     # -- input --------------------------------------------------------------------------------------------------
 
-    async def _typed(self) -> str | None:
+    async def _read_line(self) -> str | None:
         """Return the next input line, first handling any `keep` that confirms pending changes."""
         while (line := await self.lines.get()) is not None and self._backs and line.strip() == "keep":
             for back in list(self._backs):
@@ -145,11 +145,11 @@ class PlainMonitor:
                     self._backs.remove(back)
         return line
 
-    async def _obey(self, words: list[str]) -> None:
+    async def _dispatch(self, words: list[str]) -> None:
         if not words:
             return
         verb, *rest = words
-        known = LOOKS.get(verb) or ACTIONS.get(verb)
+        known = QUERIES.get(verb) or ACTIONS.get(verb)
         try:
             if known is None or (verb not in ACTIONS and not known.fits(rest)):
                 await self._shell(" ".join(words))
@@ -187,12 +187,12 @@ class PlainMonitor:
         if view.live.cib is None:
             return ["No cluster data yet."]
         if verb == "why":
-            return _told_as_lines(await asyncio.to_thread(self._story, *rest))
-        return (await self._prospect(verb, rest)).lines
+            return _detail_lines(await asyncio.to_thread(self._story, *rest))
+        return (await self._simulate(verb, rest)).lines
 
     def _clusters(self) -> Iterator[str]:
         for view in self.views:
-            found = count_of(len(view.problems()), len(view.notices()))
+            found = format_problem_count(len(view.problems()), len(view.notices()))
             state = f"STALE, {view.trouble}" if view.trouble else found
             yield f"{name_of(view)}: {state}, DC {view.live.board.leader}."
 
@@ -203,14 +203,14 @@ class PlainMonitor:
         self.current = found
         return summary(self.view, self.feeds[found].age)
 
-    def _story(self, name: str, node: str = "") -> Story:
+    def _story(self, name: str, node: str = "") -> DetailReport:
         shot = self.view.live
         if name in (each.name for each in shot.board.nodes):
             replay = self.view.watched.replay
-            return node_story(shot, name, records=replay.records if replay is not None else None)
-        return resource_story(shot, name, node)
+            return build_node_details(shot, name, records=replay.records if replay is not None else None)
+        return build_resource_details(shot, name, node)
 
-    async def _prospect(self, verb: str, rest: list[str]) -> Prospect:
+    async def _simulate(self, verb: str, rest: list[str]) -> WhatIfResult:
         cib = self.view.live.cib
         assert cib is not None
         if verb == "fail":
@@ -230,67 +230,68 @@ class PlainMonitor:
         board = self.view.live.board
         nodes = [node.name for node in board.nodes]
         tickets = [ticket.id for ticket in self.view.live.tickets]
-        action = action_of(verb, rest, nodes, {view.id.partition(":")[0] for view in board.resources}, tickets)
-        question, effect = question_of(action, CALLED)
+        action = parse_action(verb, rest, nodes, {view.id.partition(":")[0] for view in board.resources}, tickets)
+        question, effect = prompt_for(action, PROMPT_COMMANDS)
         name = action.subject if verb == "fence" else ""
         if self.view.live.cib is not None:
             check_possible(action, self.view.live.cib)
         planned = planned_action(action, self.view.live.ring)
-        if await self._agreed(question, effect, planned, name):
-            self._follow(command_of(action, nodes), partial(self._carry_out, self.operator, action), planned)
+        if await self._confirm(question, effect, planned, name):
+            self._follow(shell_command_for(action, nodes), partial(self._carry_out, self.operator, action), planned)
 
-    async def _carry_out(self, operator: Operator, action: Action, tell: Tell) -> str:
+    async def _carry_out(self, operator: ChangeExecutor, action: Action, tell: ProgressCallback) -> str:
         await operator.carry_out(action, tell)
         return ""
 
-    async def _undo(self, operator: Operator) -> None:
+    async def _undo(self, operator: ChangeExecutor) -> None:
         cib = self.view.live.cib
         last = None if cib is None else operator.last(cib)
         if last is None:
             self._say("There is nothing to undo.")
             return
-        question = f"Undo: {called(last)}?"
+        question = f"Undo: {change_label(last)}?"
 
-        async def take_back(tell: Tell) -> str:
+        async def take_back(tell: ProgressCallback) -> str:
             await operator.take_back(last, tell)
             return ""
 
         planned = planned_undo(last)
-        if await self._agreed(question, "\n".join(known_of(last, person())), planned, ""):
+        if await self._confirm(question, "\n".join(describe_rollback(last, describe_user())), planned, ""):
             self._follow(ROLLBACK, take_back, planned)
 
     async def _shell(self, command: str) -> None:
         """Run a hashell command. One that makes changes needs confirmation, and is refused in read-only mode."""
-        operator, words = self.view.watched.operator, ShellWords(self.view.watched.source)
+        operator, words = self.view.watched.operator, CommandCompletions(self.view.watched.source)
         if operator is not None:
             await words.ask("", lambda: None)
         if operator is None or not words.is_command(command):
             self._say(f"Unknown command: {command}. Type help.")
             return
-        meant = await meaning_of(command)
+        meant = await classify_command(command)
         name, planned = meant.subject if meant.grave else "", planned_command(command, meant, self.view.live.ring)
         if meant.is_open if self._read_only else meant.tells:
-            self.say(without_secrets(await operator.run(command, None)).splitlines())
+            self.say(redact_configuration(await operator.run(command, None)).splitlines())
         elif self._read_only:
             self._say("This view is read-only.")
-        elif await self._agreed(f"Run the command {told(command)}?", effect_of(meant), planned, name):
+        elif await self._confirm(f"Run the command {redact_command(command)}?", command_warning(meant), planned, name):
             self._follow(command, partial(operator.run, command), planned)
 
-    async def _agreed(self, question: str, effect: str, planned: Planned, name: str) -> bool:
+    async def _confirm(self, question: str, effect: str, planned: PlannedChange, name: str) -> bool:
         """Preview a change and return whether the user confirms it. Irreversible ones require `name` instead of yes."""
         self._say(question)
         self.say(effect.splitlines())
         if (cib := self.view.live.cib) is not None:
             try:
                 self.say(
-                    f"What will happen: {line}." for line in await foretold(planned, cib, self.view.watched.source)
+                    f"What will happen: {line}."
+                    for line in await preview_change(planned, cib, self.view.watched.source)
                 )
             except HashellError as error:
                 self._say(f"Cannot predict the effects: {error}")
         await asyncio.sleep(0)  # let input typed so far reach the queue
         is_early = not self.lines.empty()
         self._say(f"Type {name} to do it, or no." if name else "Type yes or no.")
-        line = await self._typed()
+        line = await self._read_line()
         if line is None:
             self.lines.put_nowait(None)  # the main loop must see the end of input too
         answer = (line or "").strip()
@@ -299,12 +300,14 @@ class PlainMonitor:
             self._say("Nothing was done: the answer came before the question." if agreed else "Nothing was done.")
         return agreed and not is_early
 
-    def _follow(self, command: str, work: Callable[[Tell], Awaitable[str]], planned: Planned) -> None:
+    def _follow(self, command: str, work: Callable[[ProgressCallback], Awaitable[str]], planned: PlannedChange) -> None:
         """Run a change in the background, printing its progress and result."""
-        self._changes.create_task(self._carried_out(command, work, planned))
+        self._changes.create_task(self._run_change(command, work, planned))
 
-    async def _carried_out(self, command: str, work: Callable[[Tell], Awaitable[str]], planned: Planned) -> None:
-        last, name, view, began = "", told(command), self.view, time.time()
+    async def _run_change(
+        self, command: str, work: Callable[[ProgressCallback], Awaitable[str]], planned: PlannedChange
+    ) -> None:
+        last, name, view, began = "", redact_command(command), self.view, time.time()
 
         def tell(doing: str) -> None:
             nonlocal last
@@ -314,7 +317,7 @@ class PlainMonitor:
 
         self._under_way.append(name)
         try:
-            back = await WayBack.of(planned, view.live.cib, view.watched.source)
+            back = await PendingRollback.of(planned, view.live.cib, view.watched.source)
             try:
                 said = await work(tell)
             except HashellError:
@@ -322,17 +325,17 @@ class PlainMonitor:
                 raise
             finally:
                 if back is not None:
-                    await self._ask_whether_there(back)
+                    await self._await_confirmation(back)
             view.note(command, began)
             await self.feeds[self.views.index(view)].catch_up()
-            self.say(without_secrets(said).splitlines())
+            self.say(redact_configuration(said).splitlines())
             self._say("Done." if self._under_way == [name] else f"Done: {name}.")
         except HashellError as error:
             self.say(str(error).splitlines())
         finally:
             self._under_way.remove(name)
 
-    async def _ask_whether_there(self, back: WayBack) -> None:
+    async def _await_confirmation(self, back: PendingRollback) -> None:
         """Ask the user to confirm a change that may have disconnected them, and wait for the outcome."""
         self._say(f"{back.cut[:1].upper()}{back.cut[1:]}. Type keep to confirm the change, or it is rolled back.")
         self._backs.append(back)
@@ -341,10 +344,10 @@ class PlainMonitor:
                 self._backs.remove(back)
                 self._say(ended)
             else:
-                await asyncio.sleep(_LOOK_SECONDS)
+                await asyncio.sleep(_POLL_SECONDS)
 
 
-def _told_as_lines(story: Story) -> Iterator[str]:
+def _detail_lines(story: DetailReport) -> Iterator[str]:
     yield f"{story.title}."
     for heading, lines in story.sections:
         yield f"{heading}:"
@@ -353,7 +356,7 @@ def _told_as_lines(story: Story) -> Iterator[str]:
     yield from (f"What would help: {command}" for command in story.commands)
 
 
-def watch_plainly(watched: list[Watched], *, read_only: bool) -> None:
+def run_plain_monitor(watched: list[MonitorTarget], *, read_only: bool) -> None:
     """Run the plain monitor on stdin and stdout."""
 
     async def run() -> None:
@@ -368,7 +371,7 @@ def watch_plainly(watched: list[Watched], *, read_only: bool) -> None:
     asyncio.run(run())
 
 
-async def _fail_with(feeds: list[asyncio.Task[None]]) -> None:
+async def _propagate_feed_failure(feeds: list[asyncio.Task[None]]) -> None:
     """Raise the exception of the first feed that dies. Otherwise the cluster would wrongly appear quiet."""
     ended, _ = await asyncio.wait(feeds, return_when=asyncio.FIRST_COMPLETED)
     ended.pop().result()

@@ -9,11 +9,11 @@ from hashell.lightclass import dataclass
 from hashell.tui.action import Action
 
 # The typed commands that prompts name instead of keys.
-CALLED = {"clear": "clear", "start": "start", "standby": "online", "undo": "undo", "refresh": "refresh"}
+PROMPT_COMMANDS = {"clear": "clear", "start": "start", "standby": "online", "undo": "undo", "refresh": "refresh"}
 
 
 @dataclass(frozen=True)
-class Word:
+class PlainCommand:
     """A plain-mode command: its help text and argument names. Arguments in brackets are optional."""
 
     about: str
@@ -33,57 +33,57 @@ TABS = {
     "ring": "ring",
     "operations": "operations",
 }
-LOOKS: Mapping[str, Word] = {
-    "status": Word("summarize the cluster state"),
-    "problems": Word("list problems and remedies"),
-    "nodes": Word("list the nodes"),
-    "resources": Word("list the resources and where they run"),
-    "events": Word("list events, newest first"),
-    "fencing": Word("show the fencing history"),
-    "attributes": Word("list node attributes"),
-    "tickets": Word("list the tickets"),
-    "rules": Word("list the constraints"),
-    "ring": Word("votes, members and links"),
-    "operations": Word("how long operations take"),
-    "why": Word("explain the state of a node or resource", ("NAME", "[NODE]")),
-    "lose": Word("what would happen if a node were lost", ("NODE",)),
-    "fail": Word("what would happen if a resource failed", ("RESOURCE", "NODE")),
-    "clusters": Word("list all monitored clusters"),
-    "cluster": Word("switch to another cluster", ("NAME",)),
-    "log": Word("list this session's changes as shell commands"),
-    "help": Word("list these commands"),
-    "quit": Word("leave"),
+QUERIES: Mapping[str, PlainCommand] = {
+    "status": PlainCommand("summarize the cluster state"),
+    "problems": PlainCommand("list problems and remedies"),
+    "nodes": PlainCommand("list the nodes"),
+    "resources": PlainCommand("list the resources and where they run"),
+    "events": PlainCommand("list events, newest first"),
+    "fencing": PlainCommand("show the fencing history"),
+    "attributes": PlainCommand("list node attributes"),
+    "tickets": PlainCommand("list the tickets"),
+    "rules": PlainCommand("list the constraints"),
+    "ring": PlainCommand("votes, members and links"),
+    "operations": PlainCommand("how long operations take"),
+    "why": PlainCommand("explain the state of a node or resource", ("NAME", "[NODE]")),
+    "lose": PlainCommand("what would happen if a node were lost", ("NODE",)),
+    "fail": PlainCommand("what would happen if a resource failed", ("RESOURCE", "NODE")),
+    "clusters": PlainCommand("list all monitored clusters"),
+    "cluster": PlainCommand("switch to another cluster", ("NAME",)),
+    "log": PlainCommand("list this session's changes as shell commands"),
+    "help": PlainCommand("list these commands"),
+    "quit": PlainCommand("leave"),
 }
-ACTIONS: Mapping[str, Word] = {
-    "move": Word("move a resource to a node", ("RESOURCE", "NODE")),
-    "ban": Word("ban a resource from a node", ("RESOURCE", "NODE")),
-    "clear": Word("remove move and ban constraints", ("RESOURCE",)),
-    "start": Word("start a resource", ("RESOURCE",)),
-    "stop": Word("stop a resource", ("RESOURCE",)),
-    "promote": Word("promote a resource", ("RESOURCE",)),
-    "demote": Word("demote a resource", ("RESOURCE",)),
-    "cleanup": Word("clear the failures of a resource", ("RESOURCE",)),
-    "refresh": Word("clear a resource's history and probe it again", ("RESOURCE",)),
-    "standby": Word("put a node in standby", ("NODE",)),
-    "online": Word("take a node out of standby", ("NODE",)),
-    "maintenance": Word("put a node, a resource or the cluster in maintenance mode", ("[NAME]",)),
-    "ready": Word("end maintenance mode", ("[NAME]",)),
-    "fence": Word("fence a node", ("NODE",)),
-    "grant": Word("grant a ticket to this site", ("TICKET",)),
-    "revoke": Word("revoke a ticket from this site", ("TICKET",)),
-    "undo": Word("undo the last change"),
+ACTIONS: Mapping[str, PlainCommand] = {
+    "move": PlainCommand("move a resource to a node", ("RESOURCE", "NODE")),
+    "ban": PlainCommand("ban a resource from a node", ("RESOURCE", "NODE")),
+    "clear": PlainCommand("remove move and ban constraints", ("RESOURCE",)),
+    "start": PlainCommand("start a resource", ("RESOURCE",)),
+    "stop": PlainCommand("stop a resource", ("RESOURCE",)),
+    "promote": PlainCommand("promote a resource", ("RESOURCE",)),
+    "demote": PlainCommand("demote a resource", ("RESOURCE",)),
+    "cleanup": PlainCommand("clear the failures of a resource", ("RESOURCE",)),
+    "refresh": PlainCommand("clear a resource's history and probe it again", ("RESOURCE",)),
+    "standby": PlainCommand("put a node in standby", ("NODE",)),
+    "online": PlainCommand("take a node out of standby", ("NODE",)),
+    "maintenance": PlainCommand("put a node, a resource or the cluster in maintenance mode", ("[NAME]",)),
+    "ready": PlainCommand("end maintenance mode", ("[NAME]",)),
+    "fence": PlainCommand("fence a node", ("NODE",)),
+    "grant": PlainCommand("grant a ticket to this site", ("TICKET",)),
+    "revoke": PlainCommand("revoke a ticket from this site", ("TICKET",)),
+    "undo": PlainCommand("undo the last change"),
 }
 
 
 def help_lines(can_change: bool, *, shell: bool) -> Iterator[str]:
     """Yield one help line per command. `shell` is whether hashell commands are accepted too."""
-    for name, word in {**LOOKS, **(ACTIONS if can_change else {})}.items():
+    for name, word in {**QUERIES, **(ACTIONS if can_change else {})}.items():
         yield f"{' '.join((name, *word.takes))}: {word.about}."
     if shell:
         yield "You can also type hashell commands, such as: configure show."
 
 
-def action_of(
+def parse_action(
     verb: str,
     arguments: Sequence[str],
     nodes: Collection[str],

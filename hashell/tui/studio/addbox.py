@@ -9,7 +9,7 @@ from textual.worker import get_current_worker
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.forms.adding import Addable, addables, fitting
+from hashell.authoring.forms.adding import CatalogueEntry, list_catalogue, search_catalogue
 from hashell.grammar.configuration import Configuration
 from hashell.tui.studio.picklist import Item, PickList
 
@@ -54,22 +54,22 @@ class AddBox(PickList):
     ) -> None:
         super().__init__(question, self._found, hint=hint)
         self._config, self._agents, self._kind = config, agents, kind
-        self._things: Sequence[Addable] = addables(config, here, only=only)
+        self._things: Sequence[CatalogueEntry] = list_catalogue(config, here, only=only)
 
     def on_mount(self) -> None:
         super().on_mount()
-        self.run_worker(self._ask, thread=True, exit_on_error=False)
+        self.run_worker(self._fetch_node_agents, thread=True, exit_on_error=False)
 
-    def _ask(self) -> None:
+    def _fetch_node_agents(self) -> None:
         """Fetch the other nodes' agents in a thread, so that the user can choose without waiting for them."""
-        things = addables(self._config, self._agents.names(), only=self._agents.are_all())
+        things = list_catalogue(self._config, self._agents.names(), only=self._agents.are_all())
         if not get_current_worker().is_cancelled:
-            self.app.call_from_thread(self._learn, things)
+            self.app.call_from_thread(self._update_choices, things)
 
-    def _learn(self, things: Sequence[Addable]) -> None:
+    def _update_choices(self, things: Sequence[CatalogueEntry]) -> None:
         self._things = things
         self.renew()
 
     def _found(self, text: str) -> list[Item]:
         things = [thing for thing in self._things if thing.what.startswith(self._kind)]
-        return [(thing.what, thing.name, thing.about) for thing in fitting(things, text)]
+        return [(thing.what, thing.name, thing.about) for thing in search_catalogue(things, text)]

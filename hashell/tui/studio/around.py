@@ -8,49 +8,49 @@ from lxml import etree
 
 from hashell.authoring.draft.outline import Entry
 from hashell.client.fencedevices import fencing_of_nodes
-from hashell.client.fencereach import lacks
+from hashell.client.fencereach import find_fencing_gaps
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import links_in, sentences_in
 from hashell.model.ids import base_name
 from hashell.status.board.views import Board, NodeView, ResourceView
-from hashell.tui.studio.fencingpage import summary
+from hashell.tui.studio.fencingpage import summarize_fencing
 
-_NOBODY_KNOWS = "current state unknown"
-_ALONE = "In this partition; another may have quorum"
-_LOST = f"lost on {{}}; {_NOBODY_KNOWS}"
+_STATE_UNKNOWN = "current state unknown"
+_NO_QUORUM_TITLE = "In this partition; another may have quorum"
+_LOST = f"lost on {{}}; {_STATE_UNKNOWN}"
 
 
-def around(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
+def object_status_lines(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
     """Return the state and constraint sections for an object of the draft. `stale` means the cluster is unreachable."""
     lines: list[str] = []
     is_alone = bool(board.dc) and not (board.have_quorum or board.partial)
-    now = "When the cluster last answered" if stale else _ALONE if is_alone else "Now"
-    for title, said in ((now, now_of(entry, board)), ("Rules", rules_about(entry.id, config))):
+    now = "When the cluster last answered" if stale else _NO_QUORUM_TITLE if is_alone else "Now"
+    for title, said in ((now, describe_current_state(entry, board)), ("Rules", rules_about(entry.id, config))):
         found = [f"  {line}" for line in said]
         lines += ["", title, *found] if found else []
     return lines
 
 
-def now_of(entry: Entry, board: Board) -> Iterator[str]:
+def describe_current_state(entry: Entry, board: Board) -> Iterator[str]:
     """Yield the current state of a node or resource, or nothing if it exists only in the draft."""
     node = next((node for node in board.nodes if entry.keyword == "node" and entry.title == node.name), None)
     if node is not None:
         yield f"{node.state}{', the DC' if node.dc else ''}"
         inside = [r for r in board.resources if r.kind == "primitive" and node.name in r.nodes]
-        yield from _on_node(node, inside, board.unseen)
+        yield from _describe_node_resources(node, inside, board.unseen)
     elif entry.mark != "+":
         parts = next((board.parts(view) for view in board.resources if base_name(view.id) == entry.id), set())
         yield from _states([view for view in board.resources if base_name(view.id) in parts])
 
 
-def _on_node(node: NodeView, views: Sequence[ResourceView], unseen: Collection[str]) -> Iterator[str]:
+def _describe_node_resources(node: NodeView, views: Sequence[ResourceView], unseen: Collection[str]) -> Iterator[str]:
     """Yield a node's resources, grouped by state."""
     names: dict[str, dict[str, None]] = {}
     for view in views:
-        names.setdefault(_LOST if node.lost else _words(view), {})[base_name(view.id)] = None
+        names.setdefault(_LOST if node.lost else _state_template(view), {})[base_name(view.id)] = None
     for words, these in names.items():
         listed = ", ".join(these)
-        yield f"had {listed}; {_NOBODY_KNOWS}" if words == _LOST else f"{words.replace('on {}', 'here')}: {listed}"
+        yield f"had {listed}; {_STATE_UNKNOWN}" if words == _LOST else f"{words.replace('on {}', 'here')}: {listed}"
     if not views:
         yield "its resources are unknown to this partition" if node.name in unseen else "runs nothing"
 
@@ -61,7 +61,7 @@ def _states(views: Sequence[ResourceView]) -> Iterator[str]:
     leaves = [view for view in views if view.kind == "primitive"]
     for view in leaves:
         for node in (*view.nodes, *view.left):
-            there = places.setdefault(_LOST if node in view.left else _words(view), {})
+            there = places.setdefault(_LOST if node in view.left else _state_template(view), {})
             there[node] = there.get(node, False) or view.role == "Promoted"
     for words, nodes in places.items():
         yield words.format(", ".join(f"{name} (promoted)" if led else name for name, led in nodes.items()))
@@ -72,7 +72,7 @@ def _states(views: Sequence[ResourceView]) -> Iterator[str]:
         yield f"{words}: {', '.join(absent)}" if places else words
 
 
-def _words(view: ResourceView) -> str:
+def _state_template(view: ResourceView) -> str:
     """Return a template that describes a resource's state, with {} for its nodes."""
     if view.lost:
         return _LOST
@@ -98,6 +98,6 @@ def rules_about(name: str, config: Configuration) -> list[str]:
     return [text for rule, text in sentences.items() if rule in found]
 
 
-def fencing_now(cib: etree._Element) -> str:
+def describe_fencing(cib: etree._Element) -> str:
     """Return a summary of whether this configuration can fence every node."""
-    return summary(cib, fencing_of_nodes(cib), lacks(cib))
+    return summarize_fencing(cib, fencing_of_nodes(cib), find_fencing_gaps(cib))

@@ -13,29 +13,29 @@ from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.screen import Screen
 from textual.widgets import Static
 
-from hashell.authoring.changedlines import changed_lines, lines_of
+from hashell.authoring.changedlines import changed_lines, statement_lines
 from hashell.authoring.draft.draft import Draft, Finding
 from hashell.authoring.draft.outline import CLUSTER, FENCING, RULES, SERVICES, Entry
 from hashell.authoring.draft.reader import DraftReader
-from hashell.authoring.draft.vain import cannot_start
-from hashell.authoring.knowledge import Knowledge
-from hashell.client.cibcommands import partly_seen
+from hashell.authoring.draft.vain import find_unstartable
+from hashell.authoring.knowledge import CompletionCache
+from hashell.client.cibcommands import is_acl_filtered
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.problem import some
-from hashell.status.ring.lease import silent_now
+from hashell.status.board.problem import abbreviate_names
+from hashell.status.ring.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
-from hashell.tui.header import Piece, footer_text, heading_text
+from hashell.tui.header import HeaderItem, footer_text, heading_text
 from hashell.tui.keyline import key_text
-from hashell.tui.prose import prose
-from hashell.tui.studio.around import around, fencing_now
+from hashell.tui.prose import render_lines
+from hashell.tui.studio.around import describe_fencing, object_status_lines
 from hashell.tui.studio.colours import difference_text, word_styles
-from hashell.tui.studio.desk import Desk
+from hashell.tui.studio.desk import DraftWorker
 from hashell.tui.studio.editing import Editor
-from hashell.tui.studio.engine import PARTLY, Forecaster
+from hashell.tui.studio.engine import ACL_RESTRICTED_FORECAST, Forecaster
 from hashell.tui.studio.findinglines import finding_lines
-from hashell.tui.studio.keys import COMMANDS, here
-from hashell.tui.studio.textview import TextView, coloured
+from hashell.tui.studio.keys import COMMANDS, with_editor_keys
+from hashell.tui.studio.textview import TextView, highlight_statement
 from hashell.tui.studio.tree import ConfigurationTree
 from hashell.tui.themes import palette
 from hashell.tui.view import ClusterView
@@ -73,7 +73,7 @@ class StudioBase(Screen[None]):
     #studio-keys { height: auto; padding: 0 1; background: $panel; link-style: none; link-style-hover: bold; }
     """
 
-    def __init__(self, desk: Desk, view: ClusterView, *, can_edit: bool = True) -> None:
+    def __init__(self, desk: DraftWorker, view: ClusterView, *, can_edit: bool = True) -> None:
         super().__init__()
         self.desk, self.view, self.can_edit = desk, view, can_edit
         self.words: dict[str, Style] = {}
@@ -83,8 +83,10 @@ class StudioBase(Screen[None]):
         self.only_passed = False  # opened only to reach another page; closing that returns to the board
         self.edited = ""  # id of the object being edited; '' for a new one
         self.written = desk.picture.config  #: the draft for which the editor was opened
-        self.forecaster = Forecaster(self._foreseen)
-        self.knowledge = Knowledge(lambda: DraftReader(desk.connect), lambda: desk.picture.config, self._learned)
+        self.forecaster = Forecaster(self._handle_forecast)
+        self.knowledge = CompletionCache(
+            lambda: DraftReader(desk.connect), lambda: desk.picture.config, self._handle_cache_update
+        )
         self._written: dict[str, Text | str] = {}
         self._typed: object = None  # token that identifies the latest validation request
         self._ahead: etree._Element | None = None  # the CIB being previewed
@@ -134,15 +136,20 @@ class StudioBase(Screen[None]):
         try:
             await self.desk.do(work)
         except HashellError as error:
-            self.complain(error)
+            self.show_error(error)
             if not len(self.desk.picture.config.root):
                 self.write("title", "the configuration cannot be read")
             return False
         self.came()
         return True
 
-    def complain(self, error: HashellError) -> None:
-        self.notify("\n".join(here(str(one)) for one in error.diagnostics), severity="error", timeout=10, markup=False)
+    def show_error(self, error: HashellError) -> None:
+        self.notify(
+            "\n".join(with_editor_keys(str(one)) for one in error.diagnostics),
+            severity="error",
+            timeout=10,
+            markup=False,
+        )
 
     def came(self) -> None:
         """Redraw after a change of the draft, and start its validation and preview."""
@@ -157,13 +164,13 @@ class StudioBase(Screen[None]):
         mark = self._typed = object()
         if not self.desk.picture.changed:
             self.findings = ()
-            await self._foresee(None)
+            await self._request_preview(None)
             return
-        await self._foresee(self.desk.picture.config.root)  # first, because validation may wait for lost nodes
+        await self._request_preview(self.desk.picture.config.root)  # first, because validation may wait for lost nodes
         found = await self.desk.do(lambda draft: draft.findings() if self._typed is mark else None)
         if found is not None:
             self.findings = found
-            self.draw_below()
+            self.draw_findings_and_preview()
 
     async def look_ahead(self, text: str) -> None:
         """Validate and preview the statement being typed. The editor widget reports syntax errors itself."""
@@ -175,38 +182,38 @@ class StudioBase(Screen[None]):
                 lambda draft: draft.look_ahead(text, edited, written) if self._typed is mark else None
             )
         except HashellError:
-            await self.look_away()
+            await self.clear_preview()
             return
         if found is not None:
             root, self.findings = found
-            await self._foresee(root)
+            await self._request_preview(root)
 
-    async def look_away(self) -> None:
+    async def clear_preview(self) -> None:
         """Clear the preview, because the input is no longer a complete statement."""
         self._typed = object()
-        await self._foresee(None)
+        await self._request_preview(None)
 
-    async def _foresee(self, cib: etree._Element | None) -> None:
+    async def _request_preview(self, cib: etree._Element | None) -> None:
         """Request a scheduler preview of `cib`, or clear the preview if it is None."""
         self._ahead = cib
         if cib is None:
             self.forecast = None
-        elif self.sees_part():
-            self.forecast = PARTLY
+        elif self.is_restricted_by_acls():
+            self.forecast = ACL_RESTRICTED_FORECAST
         else:
             self.forecast = self.forecaster.known(cib) or self.forecast  # a repeated request gets no callback
-            silent = await silent_now(self.view.watched.source, cib)
+            silent = await read_expired_leases(self.view.watched.source, cib)
             self.forecaster.ask(cib, silent, self.desk.picture.original.root)
-        self.draw_below()
+        self.draw_findings_and_preview()
 
-    def sees_part(self) -> bool:
+    def is_restricted_by_acls(self) -> bool:
         """Return whether ACLs hide part of the configuration, which would make a preview wrong."""
-        return self.view.is_followed and partly_seen(self.desk.picture.original.root)
+        return self.view.has_live_source and is_acl_filtered(self.desk.picture.original.root)
 
-    def _foreseen(self, forecast: Forecast, newest: bool) -> None:
+    def _handle_forecast(self, forecast: Forecast, newest: bool) -> None:
         if newest and self._ahead is not None:
             self.forecast = forecast
-            self.draw_below()
+            self.draw_findings_and_preview()
 
     async def follow(self) -> None:
         """Merge the cluster's latest CIB into the draft."""
@@ -219,7 +226,7 @@ class StudioBase(Screen[None]):
             self.draw()
         self.write("header", self._header())
 
-    def _learned(self, asked: bool) -> None:
+    def _handle_cache_update(self, asked: bool) -> None:
         """Refresh the highlighting when requested agent data arrives. Called from the cache's thread."""
         if asked and self.is_running:
             self.app.call_from_thread(self._recolour)
@@ -250,37 +257,39 @@ class StudioBase(Screen[None]):
         self.outline.fill(self.desk.picture.entries, self.title_of)
         self.write("header", self._header())
         self.write("keys", self._keys())
-        self.draw_below()
+        self.draw_findings_and_preview()
         if self.editor is None:
             self.show_object()
 
     def title_of(self, entry: Entry) -> str:
         """Return an object's label in the tree, with the state appended for an offline or unclean node."""
-        state = self._lost().get(entry.title)
+        state = self._lost_nodes().get(entry.title)
         return f"{entry.title}  {state.upper()}" if state else entry.title
 
-    def _lost(self) -> dict[str, str]:
+    def _lost_nodes(self) -> dict[str, str]:
         """Return the state of each offline or unclean node."""
         return {node.name: node.state for node in self.view.live.board.nodes if node.state in ("offline", "UNCLEAN")}
 
     def _header(self) -> Text:
-        name, lost = self.view.shown.board.cluster_name or self.view.watched.name, self._lost()
-        pieces = [Piece(name, "title", 3), Piece("configuration", rank=2)]
-        if trouble := self.desk.trouble or self._overtaken():
-            pieces.append(Piece(trouble, "bad"))
+        name, lost = self.view.shown.board.cluster_name or self.view.watched.name, self._lost_nodes()
+        pieces = [HeaderItem(name, "title", 3), HeaderItem("configuration", rank=2)]
+        if trouble := self.desk.trouble or self._concurrent_edit_warning():
+            pieces.append(HeaderItem(trouble, "bad"))
         for state in dict.fromkeys(lost.values()):
-            pieces.append(Piece(f"{some([node for node in lost if lost[node] == state])} {state}", "bad"))
+            pieces.append(
+                HeaderItem(f"{abbreviate_names([node for node in lost if lost[node] == state])} {state}", "bad")
+            )
         if not self.can_edit:
-            pieces.append(Piece("read-only", "dim"))
+            pieces.append(HeaderItem("read-only", "dim"))
         return heading_text(self.view, pieces, self.app.size.width - 2, self.styles_by_word, draft=self.can_edit)
 
-    def _overtaken(self) -> str:
+    def _concurrent_edit_warning(self) -> str:
         """Return a short warning if another user has changed the object being edited, else ''."""
         config = self.desk.picture.config
         if self.editor is None or not self.edited or config.root is self.written.root:
             return ""
-        now = lines_of(config, self.edited)
-        if now == lines_of(self.written, self.edited):
+        now = statement_lines(config, self.edited)
+        if now == statement_lines(self.written, self.edited):
             return ""
         return f"another user has {'changed' if now else 'deleted'} {self.edited}"
 
@@ -290,7 +299,7 @@ class StudioBase(Screen[None]):
         shown = [c for c in COMMANDS if self.can_edit or c.group == "View"]
         return footer_text(self.styles_by_word, shown, "screen", self.app.size)
 
-    def draw_below(self) -> None:
+    def draw_findings_and_preview(self) -> None:
         """Draw the validation findings and the preview line below the tree."""
         styles = self.styles_by_word
         lines = finding_lines(self.findings, self.app.size.width - 2)
@@ -301,7 +310,7 @@ class StudioBase(Screen[None]):
         self.query("#studio-findings").set(display=bool(self.findings))
         plan = Text(no_wrap=True, overflow="ellipsis")
         if self.forecast is not None and self._ahead is not None:
-            forecast = self.forecast.without(cannot_start(self.findings, Cib(self._ahead)))
+            forecast = self.forecast.without(find_unstartable(self.findings, Cib(self._ahead)))
             plan.append(forecast.line(), styles.get("warn" if forecast.disturbed else "", Style()))
         self.write("plan", plan)
 
@@ -313,24 +322,26 @@ class StudioBase(Screen[None]):
         entry, text = self.outline.entry, Text(f"{about}\n\n{keys}" if self.can_edit else about)
         title = self.outline.section
         if entry is None and title == FENCING:
-            text.append(f"\n\n{fencing_now(self.desk.picture.config.root)}")
+            text.append(f"\n\n{describe_fencing(self.desk.picture.config.root)}")
         if entry is not None:
             title = "  ".join(filter(None, (entry.title, _MARKS.get(entry.mark, ""), entry.about)))
-            text = self._difference(entry) if entry.mark == "~" else self._coloured(entry)
-            more = around(entry, self.desk.picture.config, self.view.live.board, stale=bool(self.view.trouble))
-            text = Text("\n").join([text, *prose(more, self.query_one("#studio-text").size.width)])
+            text = self._difference(entry) if entry.mark == "~" else self._highlight(entry)
+            more = object_status_lines(
+                entry, self.desk.picture.config, self.view.live.board, stale=bool(self.view.trouble)
+            )
+            text = Text("\n").join([text, *render_lines(more, self.query_one("#studio-text").size.width)])
         self.write("title", title)
         self.write("text", text)
         self.explain(self._about(entry))
 
-    def _coloured(self, entry: Entry) -> Text:
-        return coloured(self.desk.picture.text(entry.id).replace("\t", "    "), self.knowledge, self.words)
+    def _highlight(self, entry: Entry) -> Text:
+        return highlight_statement(self.desk.picture.text(entry.id).replace("\t", "    "), self.knowledge, self.words)
 
     def _difference(self, entry: Entry) -> Text:
         """Render a changed object as a diff against its committed version."""
         picture = self.desk.picture
-        lines = changed_lines(*(lines_of(config, entry.id) for config in (picture.original, picture.config)))
-        return difference_text(lines, self.styles_by_word) if lines else self._coloured(entry)
+        lines = changed_lines(*(statement_lines(config, entry.id) for config in (picture.original, picture.config)))
+        return difference_text(lines, self.styles_by_word) if lines else self._highlight(entry)
 
     def _about(self, entry: Entry | None) -> str:
         """Return the help line for an object: the short description of its agent."""

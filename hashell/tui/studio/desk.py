@@ -12,32 +12,32 @@ from typing import TypeVar
 from lxml import etree
 
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.kept import Resumed
+from hashell.authoring.draft.kept import ResumedDraft
 from hashell.authoring.draft.outline import Entry, outline
-from hashell.authoring.draft.overlap import Overlap
+from hashell.authoring.draft.overlap import DraftConflict
 from hashell.client.connection import Connection
-from hashell.client.login import person
+from hashell.client.login import describe_user
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.build import build_board
-from hashell.status.simulation.effects import listed
+from hashell.status.simulation.effects import format_name_list
 
 T = TypeVar("T")
 
 
-def _nothing() -> Configuration:
+def _empty_configuration() -> Configuration:
     return Configuration(etree.Element("cib"))
 
 
 @dataclass(frozen=True)
-class Picture:
+class DraftSnapshot:
     """An immutable snapshot of the draft after its latest operation."""
 
     entries: tuple[Entry, ...] = ()
     changed: int = 0
-    config: Configuration = field(default_factory=_nothing)
-    original: Configuration = field(default_factory=_nothing)
+    config: Configuration = field(default_factory=_empty_configuration)
+    original: Configuration = field(default_factory=_empty_configuration)
 
     def text(self, name: str, *, reveal: bool = False) -> str:
         """Return an object in crm syntax, even if the draft deletes it, or '' if it is unknown."""
@@ -48,7 +48,7 @@ class Picture:
         return ""
 
 
-class StillConnection(Connection):
+class StaticConnection(Connection):
     """A read-only connection to a fixed CIB, for past states and read-only views."""
 
     def __init__(self, cib: etree._Element) -> None:
@@ -59,7 +59,7 @@ class StillConnection(Connection):
         return copy.deepcopy(self._cib)
 
 
-class Desk:
+class DraftWorker:
     """Runs operations on one cluster's draft in a single thread. The first operation creates the draft.
 
     With `lasting`, a saved draft is resumed, and the current one is saved for the next session.
@@ -67,9 +67,9 @@ class Desk:
 
     def __init__(self, connect: Callable[[], Connection], *, lasting: bool = False) -> None:
         self.connect = connect
-        self.picture = Picture()
-        self.overlaps: tuple[Overlap, ...] = ()  # conflicts with other users' commits
-        self._resumed: Resumed | None = None  # the saved draft that was resumed
+        self.picture = DraftSnapshot()
+        self.overlaps: tuple[DraftConflict, ...] = ()  # conflicts with other users' commits
+        self._resumed: ResumedDraft | None = None  # the saved draft that was resumed
         self._lasting = lasting
         self._current: etree._Element | None = None
         self._pool = ThreadPoolExecutor(1, thread_name_prefix="hashell-draft")
@@ -83,7 +83,7 @@ class Desk:
         before = self.picture
         result, self.picture = await asyncio.get_running_loop().run_in_executor(self._pool, self._work, work)
         if self._lasting and self.picture is not before and not self._closed:
-            self._pool.submit(self._write_down)  # save in the background
+            self._pool.submit(self._autosave)  # save in the background
         return result
 
     async def break_off(self) -> None:
@@ -101,7 +101,7 @@ class Desk:
         cib = self._current
         assert cib is not None
 
-        def work(draft: Draft) -> tuple[Overlap, ...]:
+        def work(draft: Draft) -> tuple[DraftConflict, ...]:
             try:
                 draft.follow(cib, settled)
             except HashellError:
@@ -115,11 +115,9 @@ class Desk:
         found, self._resumed = self._resumed, None
         if found is None:
             return None
-        others = [name for name in found.whose if name != person()]
+        others = [name for name in found.whose if name != describe_user()]
         whose = "The draft" if others else "Your draft"
-        said = (
-            f"{whose} from the last session{f' (by {listed(others)})' if others else ''} was restored; ^Z discards it"
-        )
+        said = f"{whose} from the last session{f' (by {format_name_list(others)})' if others else ''} was restored; ^Z discards it"
         return said + (
             f". Others have since changed {', '.join(found.lost)}; their version is kept" if found.lost else ""
         )
@@ -130,28 +128,28 @@ class Desk:
         names = ", ".join(overlap.name for overlap in self.overlaps)
         return f"another user has also changed {names}: ^S shows both" if names else ""
 
-    def _write_down(self) -> None:
+    def _autosave(self) -> None:
         """Autosave the draft so that it survives a crash. Write errors are reported only when the user quits."""
         if self._draft is not None and self._lasting:
             with suppress(HashellError):
-                self._draft.write_down()
+                self._draft.autosave()
 
-    def _work(self, work: Callable[[Draft], T]) -> tuple[T, Picture]:
+    def _work(self, work: Callable[[Draft], T]) -> tuple[T, DraftSnapshot]:
         if self._draft is None:
-            self._draft = Draft(self.connect(), running_in)
+            self._draft = Draft(self.connect(), running_resource_ids)
             if self._lasting:
                 self._resumed = self._draft.resume()
-        self._draft.go_on()
+        self._draft.disconnect_if_source_changed()
         return work(self._draft), self._look(self._draft)
 
-    def _look(self, draft: Draft) -> Picture:
+    def _look(self, draft: Draft) -> DraftSnapshot:
         config, original, known = draft.config, draft.original, self.picture
         if config.root is known.config.root and original is known.original:
             return known
         marks = draft.marks()
         still = Configuration(config.root, draft.agents, config.parser)  # later edits replace the draft's own root
         still.obscure = config.obscure
-        return Picture(tuple(outline(original, config, marks)), len(marks), still, original)
+        return DraftSnapshot(tuple(outline(original, config, marks)), len(marks), still, original)
 
     async def keep(self) -> None:
         """Save the draft for the next session. Raises HashellError."""
@@ -173,7 +171,7 @@ class Desk:
             draft.close()
 
 
-def running_in(cib: etree._Element) -> set[str]:
+def running_resource_ids(cib: etree._Element) -> set[str]:
     """Return the ids of the resources that are running according to a CIB."""
     if cib.find("status/node_state") is None:
         return set()

@@ -6,7 +6,7 @@ from textual.containers import Vertical
 from textual.message import Message
 
 # Keys that keep their global meaning while an editor is open.
-_EVERYWHERE = ("tab", "shift+tab", "ctrl+s", "ctrl+c", "ctrl+q")
+_GLOBAL_KEYS = ("tab", "shift+tab", "ctrl+s", "ctrl+c", "ctrl+q")
 
 
 class Editor(Vertical):
@@ -46,7 +46,7 @@ class Editor(Vertical):
 
     def check_consume_key(self, key: str, character: str | None = None) -> bool:
         """Consume all but the global keys, so that stray input cannot trigger commands on the screens behind."""
-        return key not in _EVERYWHERE
+        return key not in _GLOBAL_KEYS
 
     def whole(self) -> str | None:
         """Return the complete statement, or show the first error and return None."""

@@ -10,7 +10,7 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.status.live.frames import add_ring
 from hashell.status.ring.view import RingView
 from hashell.status.simulation.forecast import Forecast
@@ -18,11 +18,11 @@ from hashell.status.simulation.forecast import Forecast
 # Maximum size of a reply, in bytes.
 _LONGEST = 1 << 24
 # If ACLs hide part of the configuration, a preview of the rest would be wrong.
-PARTLY = Forecast(problem="ACLs hide part of the configuration from you")
-_SILENCE = "the scheduler exited without a result"
+ACL_RESTRICTED_FORECAST = Forecast(problem="ACLs hide part of the configuration from you")
+_NO_RESULT = "the scheduler exited without a result"
 
 
-class Engine:
+class SimulationProcess:
     """A client of the simulation process, which is started on first use."""
 
     def __init__(self) -> None:
@@ -32,7 +32,7 @@ class Engine:
     async def begin(self) -> None:
         """Start the process unless it is running."""
         if self._process is None:
-            self._process = await _begun()
+            self._process = await _spawn_process()
 
     async def ask(
         self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None
@@ -68,7 +68,7 @@ class Engine:
 
     async def _plan(self, cib: etree._Element, silent: Collection[int]) -> Forecast:
         found = await self.ask("plan", cib, silent)
-        return Forecast(**found) if found else Forecast(problem=_SILENCE)
+        return Forecast(**found) if found else Forecast(problem=_NO_RESULT)
 
     async def end(self) -> None:
         process, self._process = self._process, None
@@ -89,7 +89,7 @@ class Forecaster:
         self._silent: tuple[int, ...] = ()
         self._before: etree._Element | None = None
         self._asked = asyncio.Event()
-        self._engine = Engine()
+        self._engine = SimulationProcess()
         self._known: tuple[etree._Element, Forecast] | None = None
 
     def ask(self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None) -> None:
@@ -118,10 +118,10 @@ class Forecaster:
             await self._engine.end()
 
 
-async def _begun() -> asyncio.subprocess.Process:
+async def _spawn_process() -> asyncio.subprocess.Process:
     return await asyncio.create_subprocess_exec(
         *python_command("hashell.status.simulation.forecast"),
-        env=with_our_code(os.environ),
+        env=with_hashell_pythonpath(os.environ),
         stdin=asyncio.subprocess.PIPE,
         stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.DEVNULL,

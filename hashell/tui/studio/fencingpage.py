@@ -12,20 +12,26 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
-from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, hanging_on_failed, monitored
-from hashell.client.fencereach import Lack, lacks
+from hashell.client.fencedevices import (
+    FenceDevice,
+    NodeFencing,
+    fencing_of_nodes,
+    find_nodes_with_failed_fencing,
+    latest_device_result,
+)
+from hashell.client.fencereach import FencingGap, find_fencing_gaps
 from hashell.client.fencetest import FenceTest
-from hashell.model.dates import stamp
+from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
-from hashell.status.simulation.effects import listed
+from hashell.status.simulation.effects import format_name_list
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
 from hashell.tui.themes import palette
 
 # Tests a device (first argument) for a node (second).
-Ask = Callable[[str, str], Awaitable[FenceTest]]
+DeviceTester = Callable[[str, str], Awaitable[FenceTest]]
 
 _COLUMNS = ("Node", "Device", "Agent", "Tried", "Last test")
 _KEYS = "t Test (no fencing)  * Test all  a Add a device  Enter Edit  Esc Back"
@@ -66,12 +72,12 @@ class FencingPage(Vertical):
     class SwitchedOn(Message):
         """Posted when the user enables fencing."""
 
-    def __init__(self, cib: etree._Element, ask: Ask | None = None) -> None:
+    def __init__(self, cib: etree._Element, ask: DeviceTester | None = None) -> None:
         super().__init__()
         self._cib, self._ask = cib, ask
         self._found: list[NodeFencing] = []
         self._stopped: set[str] = set()
-        self._lacks: dict[str, Lack] = {}
+        self._lacks: dict[str, FencingGap] = {}
         self._listed: list[NodeFencing] = []  # includes stopped devices
         self._tests: dict[tuple[str, str], FenceTest | None] = {}  # None while a test is running
 
@@ -90,7 +96,7 @@ class FencingPage(Vertical):
 
     def show(self, cib: etree._Element) -> None:
         """Redraw the page for a new CIB."""
-        self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
+        self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), find_fencing_gaps(cib)
         self._listed = fencing_of_nodes(cib, switched_off=True)
         self._stopped = {device.id for device in find_fence_devices(CibQuery(cib)) if device.stopped}
         self._draw()
@@ -99,9 +105,9 @@ class FencingPage(Vertical):
 
     def _draw(self) -> None:
         self.grid.show([row for node in self._listed for row in self._rows(node)])
-        said = summary(self._cib, self._found, self._lacks)
+        said = summarize_fencing(self._cib, self._found, self._lacks)
         if not is_fencing_enabled(CibQuery(self._cib)):
-            said += f" {_way_to_fencing(self._found)}"
+            said += f" {_enable_fencing_hint(self._found)}"
         self.query_one("#fencing-said", Static).update(said)
 
     def _rows(self, node: NodeFencing) -> list[Row]:
@@ -132,7 +138,7 @@ class FencingPage(Vertical):
         """Return why the device cannot fence the node, or "" if it can."""
         if device.id in self._stopped:
             return "STOPPED: cannot fence"
-        if self._lacks.get(node) == Lack(device.id, barred=True):
+        if self._lacks.get(node) == FencingGap(device.id, barred=True):
             return "NO OTHER NODE may use it"
         if device.missing and device.agent:
             return "does not cover this node"
@@ -143,10 +149,13 @@ class FencingPage(Vertical):
         if (device, node) in self._tests:
             test = self._tests[device, node]
             return ("testing …", "mark") if test is None else (test.text, "ok" if test.good else "bad")
-        known = monitored(self._cib, device)
+        known = latest_device_result(self._cib, device)
         if known is None:
             return "never", "warn"
-        return f"{'monitor good' if known.good else 'FAILED'} since {stamp(known.since)}", "ok" if known.good else "bad"
+        return (
+            f"{'monitor good' if known.good else 'FAILED'} since {format_local_time(known.since)}",
+            "ok" if known.good else "bad",
+        )
 
     # -- actions ------------------------------------------------------------------------------------------------
 
@@ -167,9 +176,9 @@ class FencingPage(Vertical):
         self._tests |= dict.fromkeys(new)
         self._draw()
         if new:
-            self.run_worker(self._ask_each(self._ask, new))
+            self.run_worker(self._run_tests(self._ask, new))
 
-    async def _ask_each(self, ask: Ask, wanted: list[tuple[str, str]]) -> None:
+    async def _run_tests(self, ask: DeviceTester, wanted: list[tuple[str, str]]) -> None:
         """Test the devices one at a time, because many accept only one connection."""
         for device, node in wanted:
             try:
@@ -201,14 +210,14 @@ class FencingPage(Vertical):
         self.action_open()
 
 
-def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
+def _enable_fencing_hint(found: Sequence[NodeFencing]) -> str:
     """Return instructions for enabling fencing."""
     if bare := [node.node for node in found if not node.is_safe]:
-        return f"No device covers {listed(bare)}: `a` adds one. Then `o` enables fencing in the draft."
+        return f"No device covers {format_name_list(bare)}: `a` adds one. Then `o` enables fencing in the draft."
     return "`o` enables fencing in the draft."
 
 
-def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, Lack]) -> str:
+def summarize_fencing(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, FencingGap]) -> str:
     """Summarize whether every node can be fenced, with causes and remedies if not."""
     if not is_fencing_enabled(CibQuery(cib)):
         return (
@@ -220,24 +229,26 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[
         where = "No nodes are configured yet: press Esc, then `a` to add them."
         return f"{where} Each needs a fence device, such as a power switch: `a` adds one here. {without}"
     bare = [node.node for node in found if not node.is_safe or node.node in lacking]
-    doubt = _doubt(hanging_on_failed(cib))
+    doubt = _failed_device_warning(find_nodes_with_failed_fencing(cib))
     if not bare:
         return doubt or "Every node has a fencing method."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
     told = [f"Nothing fences {names}: services of a lost node cannot start elsewhere until it is fenced."]
-    reasons = dict.fromkeys(lacking.get(node, Lack()) for node in bare)
+    reasons = dict.fromkeys(lacking.get(node, FencingGap()) for node in bare)
     if stopped := [lack.device for lack in reasons if lack.device and not lack.barred]:
         told.append(f"Stopped: {', '.join(stopped)}. Key S on the board starts a device.")
     if barred := [lack.device for lack in reasons if lack.barred]:
         told.append(f"No other online node may use {', '.join(barred)}: check the location constraints.")
     told += [f"Cause: {lack}." for lack in reasons if lack.cause]
-    if Lack() in reasons:
+    if FencingGap() in reasons:
         told.append("`a` adds a device.")
         told += [without] * (len(bare) == len(found) and len(reasons) == 1)
     return " ".join([*told, doubt]).rstrip()
 
 
-def _doubt(failed: Mapping[str, str]) -> str:
+def _failed_device_warning(failed: Mapping[str, str]) -> str:
     """Return a warning about nodes that depend on a failed device, or "". `failed` maps nodes to devices."""
     devices = [*dict.fromkeys(failed.values())]
-    return f"Fencing of {listed([*failed])} is in doubt: {listed(devices)} failed." if failed else ""
+    return (
+        f"Fencing of {format_name_list([*failed])} is in doubt: {format_name_list(devices)} failed." if failed else ""
+    )

@@ -10,13 +10,13 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Input, Label
 
-from hashell.client.source import is_drawing
+from hashell.client.source import is_crm_file
 from hashell.tui.keyline import KeyLine
 
 
-def saved(path: Path) -> str:
+def saved_message(path: Path) -> str:
     """Return the confirmation for a saved file and, for a .crm file, the command that loads it."""
-    if not is_drawing(path):
+    if not is_crm_file(path):
         return f"saved: {path}"
     return f"saved: {path}\nOn a node, `hashell configure load update {path.name}` puts it into the cluster."
 

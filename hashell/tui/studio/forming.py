@@ -9,10 +9,10 @@ from hashell.authoring.draft.draft import Draft
 from hashell.authoring.forms.form import Form
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
-from hashell.tui.studio.desk import Desk
+from hashell.tui.studio.desk import DraftWorker
 
 
-async def form_in(desk: Desk, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
+async def build_form(desk: DraftWorker, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
     """Build a form from a snapshot of the draft, unaffected by later changes. Raises HashellError."""
 
     def work(draft: Draft) -> Form:

@@ -16,11 +16,11 @@ from textual.widget import Widget
 from textual.widgets import Input, Static
 
 from hashell.authoring.forms.field import Field
-from hashell.authoring.forms.form import Form, faults_in
+from hashell.authoring.forms.form import Form, find_field_errors
 from hashell.authoring.forms.sections import Section, label, sections
 from hashell.model.diagnostics import HashellError
 from hashell.tui.studio.editing import Editor
-from hashell.tui.studio.keys import here
+from hashell.tui.studio.keys import with_editor_keys
 from hashell.tui.studio.picklist import Item, PickList
 
 # Maximum width of a field label, in cells.
@@ -244,7 +244,7 @@ class FormView(Editor):
         yield Paragraph(id="form-text")
 
     def on_mount(self) -> None:
-        self._judge(say=not self.form.subject or self.is_typed)  # merely opening an object is not a change
+        self._validate(say=not self.form.subject or self.is_typed)  # merely opening an object is not a change
 
     def focus_first(self) -> None:
         """Focus the first field, even if a later one is missing; Enter moves to that."""
@@ -257,17 +257,17 @@ class FormView(Editor):
     def on_input_changed(self, event: Input.Changed) -> None:
         event.stop()
         if self.values != self._judged:  # one validation covers all queued keystrokes
-            self._judge()
+            self._validate()
             self._explain()
 
-    def _judge(self, *, say: bool = True) -> None:
+    def _validate(self, *, say: bool = True) -> None:
         """Validate the fields and mark errors. With `say`, also post the resulting statement."""
         values = self._judged = self.values
-        self.faults = faults_in(self.form, values)
+        self.faults = find_field_errors(self.form, values)
         rows = self.query(FieldRow)
         wide = min(max((len(label(row.field)) for row in rows), default=0), _WIDEST)
         for row in rows:
-            row.tell("" if self._is_begun(row.field) else self.faults.get(row.field.key, ""), wide)
+            row.tell("" if self._is_partial_value(row.field) else self.faults.get(row.field.key, ""), wide)
         if not say:
             return
         names = {field.key: label(field) for field in self.form.fields}
@@ -281,7 +281,7 @@ class FormView(Editor):
                 self._refused = said[0]
         self.post_message(self.Changed(statement, said))
 
-    def _is_begun(self, field: Field) -> bool:
+    def _is_partial_value(self, field: Field) -> bool:
         """Return whether the focused field holds a partial value that may still become valid."""
         focused = self.screen.focused
         here = isinstance(focused, FieldInput) and focused.field is field
@@ -289,7 +289,7 @@ class FormView(Editor):
 
     def on_descendant_focus(self) -> None:
         if self.faults:
-            self._judge(say=False)  # a partial value is an error once its field loses focus
+            self._validate(say=False)  # a partial value is an error once its field loses focus
         self._explain()
 
     def _explain(self) -> None:
@@ -304,7 +304,7 @@ class FormView(Editor):
         if not isinstance(focused, FieldInput):
             return
         field = focused.field
-        fault = "" if self._is_begun(field) else self.faults.get(field.key, "")
+        fault = "" if self._is_partial_value(field) else self.faults.get(field.key, "")
         wrong = f"{label(field)} {fault}" if fault and focused.value else self._refused
         said = f"✗ {wrong}" if wrong else field.about
         hint = "  (Space lists the choices)" if focused.offers else ""
@@ -318,7 +318,7 @@ class FormView(Editor):
 
     def whole(self) -> str | None:
         values = self.values
-        self.faults = faults_in(self.form, values)
+        self.faults = find_field_errors(self.form, values)
         row = next((row for row in self.query(FieldRow) if row.field.key in self.faults), None)
         if row is not None:
             field = row.query_one(FieldInput)
@@ -329,7 +329,7 @@ class FormView(Editor):
         try:
             return self.form.statement(values)
         except HashellError as error:
-            self.notify(here(str(error)), severity="error", markup=False)
+            self.notify(with_editor_keys(str(error)), severity="error", markup=False)
             return None
 
     def action_walk(self, step: int) -> None:
@@ -349,4 +349,4 @@ class FormView(Editor):
         await scroll.mount(title, *rows, before=fold)
         self.screen.set_focus(rows[0].query_one(FieldInput))  # before the removal, which would move the focus
         await fold.remove()
-        self._judge(say=False)
+        self._validate(say=False)

@@ -18,7 +18,7 @@ from textual.widgets import Static
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import sentences_in
 from hashell.tui.keyline import KeyLine
-from hashell.tui.studio.graph.drawing import Drawing, Spot, Track, draw
+from hashell.tui.studio.graph.drawing import Drawing, DrawnEdge, GraphItem, draw
 from hashell.tui.themes import palette
 
 _KEYS = "▶ starts after  ● runs with  ✗ apart  ←↑↓→ Walk  Enter Open  Esc Back"
@@ -50,8 +50,8 @@ class GraphCanvas(ScrollView, can_focus=True):
         super().__init__()
         self._wanted = wanted  # id of the initial selection
         self.drawing = Drawing()
-        self.spot: Spot | None = None
-        self.track: Track | None = None  # the selected edge; `spot` is where it was entered
+        self.spot: GraphItem | None = None
+        self.track: DrawnEdge | None = None  # the selected edge; `spot` is where it was entered
         self.link = 0  # index of the selected constraint on that edge
         self._configuration: etree._Element | None = None
         self._width = 0  # width of the current layout
@@ -93,7 +93,7 @@ class GraphCanvas(ScrollView, can_focus=True):
             return self.track.links[self.link].id
         return self.spot.subject if self.spot is not None else ""
 
-    def rules_here(self) -> list[str]:
+    def selected_constraints(self) -> list[str]:
         """Return the ids of the selected resource's constraints, or of the selected constraint."""
         if self.track is not None or (self.spot is not None and self.spot.is_rule):
             return [self.subject]
@@ -103,7 +103,7 @@ class GraphCanvas(ScrollView, can_focus=True):
 
     # -- moving -------------------------------------------------------------------------------------------------
 
-    def _beside(self, side: int) -> list[Track]:
+    def _edges_on_side(self, side: int) -> list[DrawnEdge]:
         """Return the edges on the left (-1) or right (1) of the selected item, from top to bottom."""
         spot = self.spot
         found = [t for t in self.drawing.tracks if spot is (t.right if side < 0 else t.left)]
@@ -113,13 +113,13 @@ class GraphCanvas(ScrollView, can_focus=True):
         """Move sideways: onto an edge, from an edge to its end, or to the nearest box if there is no edge."""
         if self.track is not None:
             self.spot, self.track = (self.track.left if side < 0 else self.track.right), None
-        elif tracks := self._beside(side):
+        elif tracks := self._edges_on_side(side):
             self.track, self.link = tracks[0], 0
-        elif (near := self._near(side)) is not None:
+        elif (near := self._nearest_item(side)) is not None:
             self.spot = near
         self._follow()
 
-    def _near(self, side: int) -> Spot | None:
+    def _nearest_item(self, side: int) -> GraphItem | None:
         """Return the nearest item of another box on the left (-1) or right (1)."""
         here = self.spot
         if here is None:
@@ -131,7 +131,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         """Move up or down: to the next constraint if an edge is selected, otherwise to the nearest item."""
         if self.track is not None:
             side = -1 if self.spot is self.track.right else 1
-            rules = [(track, number) for track in self._beside(side) for number in range(len(track.links))]
+            rules = [(track, number) for track in self._edges_on_side(side) for number in range(len(track.links))]
             place = rules.index((self.track, self.link)) + step
             self.track, self.link = rules[min(max(place, 0), len(rules) - 1)]
         elif self.spot is not None:
@@ -259,7 +259,7 @@ class GraphView(Vertical):
 
     def on_graph_canvas_moved(self) -> None:
         canvas = self.canvas
-        rules = canvas.rules_here()
+        rules = canvas.selected_constraints()
         lines = [f"{self._sentences.get(rule, '')}  [{rule}]" for rule in rules]
         if len(lines) > 3:
             lines = [*lines[:2], f"and {len(lines) - 2} more"]

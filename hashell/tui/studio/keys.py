@@ -5,8 +5,8 @@ None of these keys changes the cluster if it is pressed on the board.
 
 from __future__ import annotations
 
-from hashell.model.advice import advised
-from hashell.tui.keys import Command, done_by, ways_of
+from hashell.model.advice import translate_commands
+from hashell.tui.keys import Command, build_key_hints, find_key_hint
 
 COMMANDS: tuple[Command, ...] = (
     Command("a", "add", "Add", "add a service, a device, a node, an option …", "Edit", footer=1),
@@ -50,15 +50,15 @@ _ACTIONS = {
     "ra info": "edit",
     "ra list": "add",
 }
-_WAYS = {
-    **ways_of(_ACTIONS, COMMANDS),
+_KEY_HINTS = {
+    **build_key_hints(_ACTIONS, COMMANDS),
     "configure commit force": "^S y",
     "configure property {}": "{} in the cluster options",
     "node show": "the tree",
 }
 
 
-def here(text: str, *, reviewed: bool = False) -> str:
+def with_editor_keys(text: str, *, reviewed: bool = False) -> str:
     """Replace the commands suggested in `text` with editor keys or, with `reviewed`, those of the review screen."""
-    ways = {**_WAYS, "configure commit force": "y"} if reviewed else _WAYS
-    return advised(text, lambda command: done_by(command, ways) or f"`{command}`")
+    ways = {**_KEY_HINTS, "configure commit force": "y"} if reviewed else _KEY_HINTS
+    return translate_commands(text, lambda command: find_key_hint(command, ways) or f"`{command}`")

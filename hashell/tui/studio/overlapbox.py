@@ -11,7 +11,7 @@ from textual.containers import Vertical, VerticalScroll
 from textual.screen import ModalScreen
 from textual.widgets import Label, Static
 
-from hashell.authoring.draft.overlap import Overlap
+from hashell.authoring.draft.overlap import DraftConflict
 from hashell.tui.keyline import KeyLine
 from hashell.tui.studio.colours import difference_text
 
@@ -34,7 +34,7 @@ class OverlapBox(ModalScreen[bool | None]):
         Binding("escape", "dismiss(None)", "Back"),
     ]
 
-    def __init__(self, overlap: Overlap, styles: Mapping[str, Style]) -> None:
+    def __init__(self, overlap: DraftConflict, styles: Mapping[str, Style]) -> None:
         super().__init__()
         self._overlap, self._styles = overlap, styles
 

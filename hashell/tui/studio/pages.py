@@ -10,9 +10,9 @@ from textual.binding import Binding
 from textual.screen import Screen
 
 from hashell.grammar.configuration import Configuration
-from hashell.model.threeway import same
+from hashell.model.threeway import are_elements_equal
 from hashell.tui.heading import Heading
-from hashell.tui.studio.fencingpage import Ask, FencingPage
+from hashell.tui.studio.fencingpage import DeviceTester, FencingPage
 from hashell.tui.studio.graphview import GraphView
 from hashell.tui.view import ClusterView
 
@@ -33,7 +33,7 @@ class GraphScreen(Screen[str]):
     def show(self, config: Configuration) -> None:
         """Redraw the graph if the configuration has changed. Status changes are ignored."""
         before, self._config = self._config, config
-        if not same(before.configuration, config.configuration):
+        if not are_elements_equal(before.configuration, config.configuration):
             for graph in self.query(GraphView):
                 graph.show(config)
 
@@ -49,7 +49,7 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
 
     BINDINGS: ClassVar = [Binding("escape,q,F", "leave", "Back")]
 
-    def __init__(self, view: ClusterView, cib: etree._Element, ask: Ask | None) -> None:
+    def __init__(self, view: ClusterView, cib: etree._Element, ask: DeviceTester | None) -> None:
         super().__init__()
         self._view, self._cib, self._ask = view, cib, ask
 

@@ -63,7 +63,7 @@ class PickList(ModalScreen[str | None]):
             yield KeyLine(f"type to find  ↑↓ Choose  {several}Enter Select  Esc Cancel")
 
     def on_mount(self) -> None:
-        self.list_again()
+        self.update_matches()
         self.call_after_refresh(self._keep_height)
 
     def _keep_height(self) -> None:
@@ -71,7 +71,7 @@ class PickList(ModalScreen[str | None]):
         options = self.query_one(OptionList)
         options.styles.min_height = options.size.height
 
-    def list_again(self, *, keep: bool = False) -> None:
+    def update_matches(self, *, keep: bool = False) -> None:
         """Refill the list for the current search text. With `keep`, the cursor stays on its entry."""
         index = self.query_one(OptionList).highlighted
         before = self.items[index] if keep and index is not None else None
@@ -88,7 +88,7 @@ class PickList(ModalScreen[str | None]):
     def renew(self) -> None:
         """Refresh the list after new data has arrived, unless the dialog is closing."""
         if self.query(OptionList):
-            self.list_again(keep=True)
+            self.update_matches(keep=True)
 
     def on_input_changed(self, event: Input.Changed) -> None:
         index = self.query_one(OptionList).highlighted
@@ -97,7 +97,7 @@ class PickList(ModalScreen[str | None]):
                 value = self.items[index][0]
                 self._marked = [one for one in self._marked if one != value] + [value] * (value not in self._marked)
             event.input.clear()
-        self.list_again(keep=self._marked is not None and not event.value.strip())
+        self.update_matches(keep=self._marked is not None and not event.value.strip())
 
     def on_input_submitted(self) -> None:
         self._take(self.query_one(OptionList).highlighted)

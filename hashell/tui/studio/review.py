@@ -19,54 +19,54 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.authoring.draft.draft import Draft, Finding
-from hashell.authoring.draft.vain import as_it_would_run
-from hashell.client.cibcommands import partly_seen
-from hashell.client.diagnostics import AWAY, Conflict, NoAnswer, failed
+from hashell.authoring.draft.vain import with_unstartable_stopped
+from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, failed
 from hashell.client.source import FileSource, LiveSource, Source
 from hashell.model.diagnostics import HashellError
-from hashell.model.threeway import same
-from hashell.status.fencingreasons import LossWatch
-from hashell.status.ring.lease import silent_now
+from hashell.model.threeway import are_elements_equal
+from hashell.status.fencingreasons import FencingWatch
+from hashell.status.ring.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.dialogs import Confirm
 from hashell.tui.heading import Heading
 from hashell.tui.keyline import KeyLine
 from hashell.tui.pages import Page
-from hashell.tui.studio.desk import Desk
-from hashell.tui.studio.engine import PARTLY, Engine
-from hashell.tui.studio.filebox import saved
-from hashell.tui.studio.keys import here
+from hashell.tui.studio.desk import DraftWorker
+from hashell.tui.studio.engine import ACL_RESTRICTED_FORECAST, SimulationProcess
+from hashell.tui.studio.filebox import saved_message
+from hashell.tui.studio.keys import with_editor_keys
 from hashell.tui.studio.overlapbox import OverlapBox
-from hashell.tui.studio.reviewtext import KEYS_THERE, put_off, review_text
-from hashell.tui.studio.settling import new_problems, settled
-from hashell.tui.typeahead import Asking
+from hashell.tui.studio.reviewtext import EDITOR_KEYS_HINT, deferred_effects_warning, review_text
+from hashell.tui.studio.settling import new_problems, wait_for_commit
+from hashell.tui.typeahead import ConfirmationMixin
 from hashell.tui.view import ClusterView
-from hashell.tui.wayback import TOO_LATE, WayBack
-from hashell.tui.wayin import Cut, address_of, fenced_here, what_is_cut
+from hashell.tui.wayback import TOO_LATE, PendingRollback
+from hashell.tui.wayin import Lockout, describe_lockout, fenced_local_node, ssh_server_address
 
 T = TypeVar("T")
 
 # Seconds between checks for changes to the draft or the cluster.
-_LOOK_SECONDS = 0.5
+_POLL_SECONDS = 0.5
 # Seconds that a commit waits for another node after losing the connected one.
-_AWAY_SECONDS = 30.0
-_LOOKING = "predicting the effects …"
-_ONLY_LOOKED = (
+_FAILOVER_TIMEOUT = 30.0
+_PREDICTING = "predicting the effects …"
+_READ_ONLY_FALLBACK = (
     "Not committed: {} does not answer, and access to the other nodes over ssh is read-only. The draft stays; y "
     "tries again."
 )
 _NO_ANSWER = "No node answers; the change may or may not have been committed. The draft stays; y tries again."
-_OTHERS = "Another user has changed the configuration. The preview has been updated."
-_FOLLOWED = "Committed. In progress: {}"
+_CONCURRENT_CHANGE = "Another user has changed the configuration. The preview has been updated."
+_IN_PROGRESS = "Committed. In progress: {}"
 _WRONG = "Committed, with new problems:"
 _STILL_WRONG = "New problems since the change:"
-_FIRST = "wait for the preview: it is being computed …"
+_PREVIEW_PENDING = "wait for the preview: it is being computed …"
 _READING_KEYS = "↑↓ Scroll  Esc Back to the draft"
 _KEYS = f"y {{}}  w What if a node is lost  {_READING_KEYS}"
 _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
 
 
-class Review(Asking, Screen[None]):
+class Review(ConfirmationMixin, Screen[None]):
     """The review screen. The draft reaches the cluster only when `y` is pressed. `known` is a cached forecast.
 
     The preview follows the cluster, so it always shows what a commit would do at that moment.
@@ -83,7 +83,9 @@ class Review(Asking, Screen[None]):
         Binding("escape,q", "leave", "Back"),
     ]
 
-    def __init__(self, desk: Desk, view: ClusterView, styles: dict[str, Style], known: Forecast | None = None) -> None:
+    def __init__(
+        self, desk: DraftWorker, view: ClusterView, styles: dict[str, Style], known: Forecast | None = None
+    ) -> None:
         super().__init__()
         self._desk, self._view, self._styles = desk, view, styles
         self._findings: Sequence[Finding] = ()
@@ -92,12 +94,12 @@ class Review(Asking, Screen[None]):
         self._seen: etree._Element | None = None  # the draft last examined
         self._shown: etree._Element | None = None  # the draft whose preview is on screen
         self._news = ""  # message to show once the preview is current again
-        self._engine = Engine()
+        self._engine = SimulationProcess()
         self._asking = asyncio.Lock()  # the simulation process handles one request at a time
         self._busy = self._committed = False
         self._before = desk.picture.original.root  #: the cluster as it was when the commit began
-        self._back: WayBack | None = None
-        self._losses: LossWatch | None = None  # detects nodes fenced after the commit
+        self._back: PendingRollback | None = None
+        self._losses: FencingWatch | None = None  # detects nodes fenced after the commit
         self._usual = view.watched.source
         self._file = self._usual.path if isinstance(self._usual, FileSource) else None
         self._keys = _KEYS.format(f"Save {self._file.name}" if self._file else "Commit")
@@ -111,22 +113,22 @@ class Review(Asking, Screen[None]):
 
     def on_mount(self) -> None:
         self.query_one(VerticalScroll).focus()
-        self.run_worker(self._keep_up(), group="look")
+        self.run_worker(self._keep_preview_current(), group="look")
 
-    async def _keep_up(self) -> None:
+    async def _keep_preview_current(self) -> None:
         """Keep the preview current until the draft is committed, prompting to resolve any conflicts."""
         while not self._committed:
-            if not self._busy and self._desk.overlaps and not await self._settle():
+            if not self._busy and self._desk.overlaps and not await self._resolve_conflicts():
                 self.dismiss()
                 return
             if not self._busy and self._desk.picture.config.root is not self._seen:
                 try:
                     await self._look()
                 except HashellError as error:
-                    self._say(error.diagnostics[0].text(), "bad")
-            await asyncio.sleep(_LOOK_SECONDS)
+                    self._show_status(error.diagnostics[0].text(), "bad")
+            await asyncio.sleep(_POLL_SECONDS)
 
-    async def _settle(self) -> bool:
+    async def _resolve_conflicts(self) -> bool:
         """Ask the user to resolve each merge conflict. Return False if they cancel."""
         settled: dict[str, bool] = {}
         for overlap in self._desk.overlaps:
@@ -140,46 +142,48 @@ class Review(Asking, Screen[None]):
     async def _look(self) -> None:
         """Validate the draft, simulate it and display the review."""
         if self._forecast is None and not self._news:
-            self._say(_LOOKING)
+            self._show_status(_PREDICTING)
         findings, lines = await self._desk.do(lambda draft: (draft.findings(), draft.difference()))
         draft, before = self._desk.picture.config, self._desk.picture.original.root
         seen = draft.root
         self._seen = seen
         self._call(f"Review   {self._desk.picture.changed} changed")
         known = self._known[1] if self._known[0] is seen else None
-        if isinstance(self._usual, LiveSource) and partly_seen(before):
-            known = PARTLY
+        if isinstance(self._usual, LiveSource) and is_acl_filtered(before):
+            known = ACL_RESTRICTED_FORECAST
         elif known is None:
-            silent = await silent_now(self._place(), seen)
+            silent = await read_expired_leases(self._place(), seen)
             async with self._asking:
                 known = await self._engine.forecast(seen, silent, before)
-        later = await asyncio.to_thread(put_off, seen)
+        later = await asyncio.to_thread(deferred_effects_warning, seen)
         if self._busy or not self._is_shown(seen):  # a commit has started, or the draft has changed
             return
         self._findings, self._shown = findings, seen
         alone = isinstance(self._usual, LiveSource) and before.get("have-quorum") == "0"
         place = self._place()
-        cut = what_is_cut(known, before, place, address_of()) if isinstance(place, LiveSource) else ""
+        cut = describe_lockout(known, before, place, ssh_server_address()) if isinstance(place, LiveSource) else ""
         text = review_text(before, draft, known, findings, lines, self._styles, alone=alone, cut=cut, later=later)
         self._write("text", text)
         if self._forecast is None:
-            self._say(self._news, "warn")
+            self._show_status(self._news, "warn")
             self._news = ""
-            self._offer(self._keys)
+            self._set_key_hints(self._keys)
         self._forecast = known
 
     def _is_shown(self, draft: etree._Element | None) -> bool:
         """Return whether `draft` has the same configuration as the current draft, ignoring status."""
         now = self._desk.picture.config.root
-        return now is draft or (draft is not None and same(draft.find("configuration"), now.find("configuration")))
+        return now is draft or (
+            draft is not None and are_elements_equal(draft.find("configuration"), now.find("configuration"))
+        )
 
-    def _look_again(self, news: str = "") -> None:
+    def _invalidate_preview(self, news: str = "") -> None:
         """Invalidate the preview, which blocks commits until it has been recomputed."""
         self._seen = self._forecast = None
         self._news = news
-        self._say(_FIRST, "warn")
+        self._show_status(_PREVIEW_PENDING, "warn")
 
-    def _say(self, text: str, word: str = "") -> None:
+    def _show_status(self, text: str, word: str = "") -> None:
         self._write("state", Text(text, self._styles.get(word, Style())))
 
     def _write(self, part: str, text: Text | str) -> None:
@@ -191,7 +195,7 @@ class Review(Asking, Screen[None]):
         for heading in self.query(Heading):
             heading.tell(title)
 
-    def _offer(self, keys: str) -> None:
+    def _set_key_hints(self, keys: str) -> None:
         """Replace the key hints."""
         for line in self.query(KeyLine):
             line.tell(keys)
@@ -205,16 +209,16 @@ class Review(Asking, Screen[None]):
 
     def action_losses(self) -> None:
         if self._forecast is None or self._asking.locked():
-            self._say(_FIRST, "warn")
+            self._show_status(_PREVIEW_PENDING, "warn")
         elif not self._busy and not self._committed:
             self.run_worker(self._lose(), group="losses")
 
     async def _lose(self) -> None:
-        self._say("simulating the loss of each node …")
+        self._show_status("simulating the loss of each node …")
         async with self._asking:
-            cib = as_it_would_run(self._findings, self._desk.picture.config)
+            cib = with_unstartable_stopped(self._findings, self._desk.picture.config)
             lines = await self._engine.ask("losses", cib, ring=self._view.live.ring)
-        self._say("")
+        self._show_status("")
         if self.is_current:  # the user may have left this screen
             self.app.push_screen(
                 Page("If a node were lost after this change", lines or ["the simulation gave no result"])
@@ -226,18 +230,20 @@ class Review(Asking, Screen[None]):
         if self._busy or self._committed:
             return
         if self._forecast is None:
-            self._say(_FIRST, "warn")
+            self._show_status(_PREVIEW_PENDING, "warn")
             return
         if not self._is_shown(self._shown):
-            self._look_again(_OTHERS)
+            self._invalidate_preview(_CONCURRENT_CHANGE)
             return
         errors = [finding for finding in self._findings if finding.is_error]
         if fatal := next((finding.diagnostic for finding in errors if finding.is_fatal), None):
-            remedy = f"\n{told}. {KEYS_THERE}" if (told := here(fatal.remedy(), reviewed=True)) else ""
-            self._say(f"Invalid configuration: {fatal.text()}{remedy}", "bad")
+            remedy = (
+                f"\n{told}. {EDITOR_KEYS_HINT}" if (told := with_editor_keys(fatal.remedy(), reviewed=True)) else ""
+            )
+            self._show_status(f"Invalid configuration: {fatal.text()}{remedy}", "bad")
             return
         place = self._place()
-        fenced = fenced_here(self._forecast, place) if isinstance(place, LiveSource) else ""
+        fenced = fenced_local_node(self._forecast, place) if isinstance(place, LiveSource) else ""
         if errors:
             does = "Save" if self._file else "Commit"
             question = Confirm(f"{does} despite errors?", errors[0].diagnostic.text())
@@ -252,7 +258,7 @@ class Review(Asking, Screen[None]):
 
         def answered(yes: bool | None) -> None:
             if yes and not self._is_shown(asked):
-                self._look_again(_OTHERS)
+                self._invalidate_preview(_CONCURRENT_CHANGE)
             elif yes:
                 self.run_worker(self._commit(force=bool(errors)), group="commit")
 
@@ -265,17 +271,17 @@ class Review(Asking, Screen[None]):
         try:
             await self._arm(before, wanted)
             await self._watch_losses()
-            self._say("saving …" if self._file else "committing …")
+            self._show_status("saving …" if self._file else "committing …")
             work = partial(Draft.commit, force=force, shown=shown)
-            notes = await self._by_any_node(lambda: self._desk.do(work))
+            notes = await self._run_with_failover(lambda: self._desk.do(work))
             self._committed = True
             self._call("Saved" if self._file else "Committed")
-            self._say("" if self._file else _FOLLOWED.format("deciding"))
+            self._show_status("" if self._file else _IN_PROGRESS.format("deciding"))
             if self._back is None:
-                self._offer(_DONE_KEYS)
+                self._set_key_hints(_DONE_KEYS)
             await self._follow(before, notes)
         except HashellError as error:
-            await self._failed(error)
+            await self._report_failure(error)
         finally:
             self._busy = False
             if self._back is not None:
@@ -285,23 +291,23 @@ class Review(Asking, Screen[None]):
         """Return the source currently in use, which may be a fallback node."""
         return self._view.watched.source or self._usual
 
-    def _only_looks(self) -> bool:
+    def _is_read_only_fallback(self) -> bool:
         """Return whether the monitor has failed over to a read-only SSH connection."""
         return self._view.watched.source is None
 
-    async def _by_any_node(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def _run_with_failover(self, work: Callable[[], Awaitable[T]]) -> T:
         """Run `work`, retrying through the monitor's next node if the current one is lost. Raises HashellError."""
-        until = time.monotonic() + _AWAY_SECONDS
+        until = time.monotonic() + _FAILOVER_TIMEOUT
         while True:
             asked = self._place()
             try:
                 return await self._answered(work, asked, until)
             except HashellError as error:
-                if error.exit_code not in AWAY or time.monotonic() > until:
+                if error.exit_code not in UNREACHABLE_CODES or time.monotonic() > until:
                     raise
-                going = "waiting for it" if self._only_looks() else "trying the next node"
-                self._say(f"{asked} does not answer: {going} …", "warn")
-            await asyncio.sleep(_LOOK_SECONDS)
+                going = "waiting for it" if self._is_read_only_fallback() else "trying the next node"
+                self._show_status(f"{asked} does not answer: {going} …", "warn")
+            await asyncio.sleep(_POLL_SECONDS)
 
     async def _answered(self, work: Callable[[], Awaitable[T]], asked: Source | None, until: float) -> T:
         """Return the result of `work`. Interrupt it if the monitor switches nodes or is still disconnected at `until`.
@@ -309,29 +315,33 @@ class Review(Asking, Screen[None]):
         The old node may still process the request. That is harmless, because a repeated commit is applied only once.
         """
         task = asyncio.ensure_future(work())
-        while not (await asyncio.wait({task}, timeout=_LOOK_SECONDS))[0]:
+        while not (await asyncio.wait({task}, timeout=_POLL_SECONDS))[0]:
             if self._place() != asked or (self._view.trouble and time.monotonic() > until):
                 task.cancel()
                 await self._desk.break_off()
-                raise HashellError(NoAnswer(daemon=str(asked), seconds=_AWAY_SECONDS))
+                raise HashellError(NoAnswer(daemon=str(asked), seconds=_FAILOVER_TIMEOUT))
         return task.result()
 
-    async def _failed(self, error: HashellError) -> None:
+    async def _report_failure(self, error: HashellError) -> None:
         """Report why the commit failed, or why its progress can no longer be followed."""
         if self._committed:  # keep the rollback armed: the user may be locked out
-            self._say(f"Committed, but cannot follow the progress: {error.diagnostics[0].text()}", "warn")
+            self._show_status(f"Committed, but cannot follow the progress: {error.diagnostics[0].text()}", "warn")
             return
-        if error.exit_code in AWAY:  # the node may still apply it, so keep the rollback armed
-            self._say(_ONLY_LOOKED.format(self._usual) if self._only_looks() else _NO_ANSWER, "bad")
+        if error.exit_code in UNREACHABLE_CODES:  # the node may still apply it, so keep the rollback armed
+            self._show_status(
+                _READ_ONLY_FALLBACK.format(self._usual) if self._is_read_only_fallback() else _NO_ANSWER, "bad"
+            )
             return
-        await self._give_up_way_back()
+        await self._disarm_rollback()
         notes = await self._desk.do(lambda draft: draft.notes.taken())
         if isinstance(error.diagnostics[0], Conflict):
             with contextlib.suppress(HashellError):  # the monitor's feed delivers the CIB shortly anyway
                 await self._desk.follow(await self._desk.do(lambda draft: draft.present()))
-            self._look_again(_OTHERS)
+            self._invalidate_preview(_CONCURRENT_CHANGE)
         else:
-            self._say("\n".join([*(here(str(one), reviewed=True) for one in error.diagnostics), *notes]), "bad")
+            self._show_status(
+                "\n".join([*(with_editor_keys(str(one), reviewed=True) for one in error.diagnostics), *notes]), "bad"
+            )
 
     async def _follow(self, before: etree._Element, notes: list[str]) -> None:
         """Show a commit's progress and outcome. Stop if it is rolled back, which is reported separately."""
@@ -339,66 +349,68 @@ class Review(Asking, Screen[None]):
 
         def tell(doing: str) -> None:
             if self._back is back:
-                self._say(_FOLLOWED.format(doing or "deciding"))
+                self._show_status(_IN_PROGRESS.format(doing or "deciding"))
 
         async def rest() -> list[str]:
             source = self._place()
             assert source is not None
-            return await settled(source, before, tell)
+            return await wait_for_commit(source, before, tell)
 
-        problems = await self._at_rest(rest)
-        wrong = [*await self._lost(), *problems]
+        problems = await self._wait_until_idle(rest)
+        wrong = [*await self._fenced_node_messages(), *problems]
         if self._back is not back:
             return
         if wrong:
-            self._say("\n".join([_WRONG, *wrong, *notes]), "bad")
-            self.run_worker(self._go_on(before, notes), group="look")
+            self._show_status("\n".join([_WRONG, *wrong, *notes]), "bad")
+            self.run_worker(self._track_new_problems(before, notes), group="look")
         elif back is not None:
-            self._say("The change is applied.")
-            self.run_worker(self._go_on(before, notes), group="look")  # the user relies on this when confirming
+            self._show_status("The change is applied.")
+            self.run_worker(
+                self._track_new_problems(before, notes), group="look"
+            )  # the user relies on this when confirming
         else:
-            done = [saved(self._file.absolute())] if self._file else ["done", *notes]
+            done = [saved_message(self._file.absolute())] if self._file else ["done", *notes]
             self.notify("\n".join(done), markup=False)
             self.dismiss()
 
-    async def _at_rest(self, rest: Callable[[], Awaitable[list[str]]]) -> list[str]:
+    async def _wait_until_idle(self, rest: Callable[[], Awaitable[list[str]]]) -> list[str]:
         """Wait until the cluster is idle and return its new problems. Retry if it is too busy to answer."""
         while True:
             try:
-                return await self._by_any_node(rest)
+                return await self._run_with_failover(rest)
             except HashellError as error:
-                if self._back is not None or error.exit_code not in AWAY:
+                if self._back is not None or error.exit_code not in UNREACHABLE_CODES:
                     raise
-                self._say(_FOLLOWED.format(f"{error.diagnostics[0].text()}, retrying …"), "warn")
-            await asyncio.sleep(_LOOK_SECONDS)
+                self._show_status(_IN_PROGRESS.format(f"{error.diagnostics[0].text()}, retrying …"), "warn")
+            await asyncio.sleep(_POLL_SECONDS)
 
     async def _watch_losses(self) -> None:
         source = self._place()
         if self._losses is None and isinstance(source, LiveSource):
             with contextlib.suppress(HashellError):  # the commit will hit the same error and report it
-                self._losses = await LossWatch.open(source)
+                self._losses = await FencingWatch.open(source)
 
-    async def _lost(self) -> list[str]:
+    async def _fenced_node_messages(self) -> list[str]:
         """Return a message for each node fenced since the commit began."""
         return [one.text() for one in await self._losses.found("with this change")] if self._losses is not None else []
 
-    async def _go_on(self, before: etree._Element, notes: list[str]) -> None:
+    async def _track_new_problems(self, before: etree._Element, notes: list[str]) -> None:
         """Keep the list of problems after a commit up to date while the screen is open."""
         back, seen = self._back, self._view.live.cib
         while self._back is back:
             if (newer := self._view.live.cib) is not None and newer is not seen:
                 seen = newer
-                wrong = [*await self._lost(), *await asyncio.to_thread(new_problems, before, newer)]
+                wrong = [*await self._fenced_node_messages(), *await asyncio.to_thread(new_problems, before, newer)]
                 said, word = ([_WRONG, *wrong, *notes], "bad") if wrong else (["The change is applied.", *notes], "")
                 if self._back is back:
-                    self._say("\n".join(said), word)
-            await asyncio.sleep(_LOOK_SECONDS)
+                    self._show_status("\n".join(said), word)
+            await asyncio.sleep(_POLL_SECONDS)
 
     # -- automatic rollback -------------------------------------------------------------------------------------
 
     async def _arm(self, before: etree._Element, wanted: etree._Element) -> None:
         """Arm an automatic rollback if the change may disconnect the user. Raises HashellError."""
-        await self._give_up_way_back()  # left over from an attempt that got no reply
+        await self._disarm_rollback()  # left over from an attempt that got no reply
         if self._back is not None:
             raise failed(
                 "the previous commit attempt is being rolled back",
@@ -409,39 +421,42 @@ class Review(Asking, Screen[None]):
         assert self._forecast is not None
         if not isinstance(source, LiveSource):
             return
-        words = what_is_cut(self._forecast, before, source, address_of())
+        words = describe_lockout(self._forecast, before, source, ssh_server_address())
         if words:
-            self._say(f"{words}: setting up automatic rollback …", "warn")
-            self._back = await WayBack.prepare(source, Cut.of(words, before, wanted, address_of()))
-            self.set_interval(_LOOK_SECONDS, self._count_down)
+            self._show_status(f"{words}: setting up automatic rollback …", "warn")
+            self._back = await PendingRollback.prepare(source, Lockout.of(words, before, wanted, ssh_server_address()))
+            self.set_interval(_POLL_SECONDS, self._count_down)
 
     def _count_down(self) -> None:
         if self._back is None:
             return
         if ended := self._back.ended():
             self._back = None
-            self._say(ended, "warn")
-            self._offer(_DONE_KEYS if self._committed else self._keys)
+            self._show_status(ended, "warn")
+            self._set_key_hints(_DONE_KEYS if self._committed else self._keys)
             if self._committed:
-                self.run_worker(self._tell_what_is_left(ended), group="look")
+                self.run_worker(self._track_remaining_problems(ended), group="look")
         else:
-            self._offer(self._back.keys())
+            self._set_key_hints(self._back.keys())
 
-    async def _tell_what_is_left(self, ended: str) -> None:
+    async def _track_remaining_problems(self, ended: str) -> None:
         """Keep showing the problems that remain after a rollback, which does not undo failures or fencing."""
         seen = None
         while True:
             if (newer := self._view.live.cib) is not None and newer is not seen:
                 seen = newer
-                wrong = [*await self._lost(), *await asyncio.to_thread(new_problems, self._before, newer, stands=False)]
-                self._say("\n".join([ended, *[_STILL_WRONG] * bool(wrong), *wrong]), "bad" if wrong else "warn")
-            await asyncio.sleep(_LOOK_SECONDS)
+                wrong = [
+                    *await self._fenced_node_messages(),
+                    *await asyncio.to_thread(new_problems, self._before, newer, stands=False),
+                ]
+                self._show_status("\n".join([ended, *[_STILL_WRONG] * bool(wrong), *wrong]), "bad" if wrong else "warn")
+            await asyncio.sleep(_POLL_SECONDS)
 
     def action_keep(self) -> None:
         if self._back is not None and self._back.can_be_kept:
             self.run_worker(self._keep(self._back), group="keep", exclusive=True)
 
-    async def _keep(self, back: WayBack) -> None:
+    async def _keep(self, back: PendingRollback) -> None:
         if await back.keep():
             self._back = None
             self.notify("kept")
@@ -449,11 +464,11 @@ class Review(Asking, Screen[None]):
         else:
             self.notify(TOO_LATE, severity="warning")
 
-    async def _give_up_way_back(self) -> None:
+    async def _disarm_rollback(self) -> None:
         """Disarm the rollback of a failed commit. One that has already started runs to completion."""
         if self._back is not None and await self._back.keep():
             self._back = None
-            self._offer(self._keys)
+            self._set_key_hints(self._keys)
 
     def action_leave(self) -> None:
         if (self._busy and not self._committed) or self._back is not None:

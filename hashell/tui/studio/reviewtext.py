@@ -9,26 +9,28 @@ from rich.style import Style
 from rich.text import Text
 
 from hashell.authoring.draft.draft import Finding
-from hashell.authoring.draft.vain import cannot_start
+from hashell.authoring.draft.vain import find_unstartable
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
 from hashell.model.query import CibQuery
 from hashell.status.board.build import build_board
-from hashell.status.simulation.effects import listed
+from hashell.status.simulation.effects import format_name_list
 from hashell.status.simulation.forecast import Forecast
-from hashell.status.simulation.leaving import disconnected
-from hashell.status.simulation.served import unserved
+from hashell.status.simulation.leaving import describe_disconnect_risk
+from hashell.status.simulation.served import find_affected_services
 from hashell.tui.studio.colours import difference_text
-from hashell.tui.studio.keys import here
+from hashell.tui.studio.keys import with_editor_keys
 
-_ALONE = "This partition has no quorum. The change may be lost, or overwrite changes made in another partition."
+_NO_QUORUM_WARNING = (
+    "This partition has no quorum. The change may be lost, or overwrite changes made in another partition."
+)
 
 _CUT = "The change is rolled back unless you confirm it afterwards."
 
-_LEAVING_ALONE = ("maintenance-mode", "maintenance", "is-managed")
+_MANAGEMENT_OPTIONS = ("maintenance-mode", "maintenance", "is-managed")
 
-KEYS_THERE = "These keys work in the editor: Esc returns there."
+EDITOR_KEYS_HINT = "These keys work in the editor: Esc returns there."
 
 
 def review_text(
@@ -47,25 +49,25 @@ def review_text(
 
     `cut` warns of losing the user's connection, and `later` of effects deferred by maintenance mode.
     """
-    text, vain = Text(), cannot_start(findings, draft)
+    text, vain = Text(), find_unstartable(findings, draft)
     if alone:
-        text.append(f"{_ALONE}\n\n", styles.get("bad", Style()))
+        text.append(f"{_NO_QUORUM_WARNING}\n\n", styles.get("bad", Style()))
     if cut:
         text.append(f"{cut[:1].upper()}{cut[1:]}. {_CUT}\n\n", styles.get("warn", Style()))
     if later:
         text.append(f"{later}\n\n", styles.get("warn", Style()))
     if forecast.waiting:
         what = "Waiting for quorum" if alone else "Waiting, with or without this change"
-        text.append(f"{what}: {listed(list(forecast.waiting))}\n\n")
-    for title, part in _parts(before, draft.root, forecast.without(vain), vain, findings, styles):
+        text.append(f"{what}: {format_name_list(list(forecast.waiting))}\n\n")
+    for title, part in _review_sections(before, draft.root, forecast.without(vain), vain, findings, styles):
         text.append(f"{title}\n", Style(bold=True)).append(part).append("\n")
     text.append("Configuration changes\n", Style(bold=True))
     return text.append(difference_text(difference, dict(styles)))
 
 
-def put_off(wanted: etree._Element) -> str:
+def deferred_effects_warning(wanted: etree._Element) -> str:
     """Return a warning that effects on unmanaged resources are deferred and missing from the preview, or ''."""
-    if not any(pair.get("name") in _LEAVING_ALONE for pair in wanted.iter("nvpair")):
+    if not any(pair.get("name") in _MANAGEMENT_OPTIONS for pair in wanted.iter("nvpair")):
         return ""
     try:
         board = build_board(wanted)
@@ -76,10 +78,10 @@ def put_off(wanted: etree._Element) -> str:
         return f"The cluster is in maintenance. {later}"
     alone = board.highest(lambda view: view.maintenance or not view.managed)
     names = list(dict.fromkeys(base_name(view.id) for view in alone))
-    return f"The cluster is not managing {listed(names)}. {later}" if names else ""
+    return f"The cluster is not managing {format_name_list(names)}. {later}" if names else ""
 
 
-def _parts(
+def _review_sections(
     before: etree._Element,
     wanted: etree._Element,
     forecast: Forecast,
@@ -89,13 +91,13 @@ def _parts(
 ) -> Iterator[tuple[str, Text]]:
     warn, bad = styles.get("warn", Style()), styles.get("bad", Style())
     happens = Text()
-    gone, paused = unserved(before, wanted, forecast.stopped, forecast.disturbed)
+    gone, paused = find_affected_services(before, wanted, forecast.stopped, forecast.disturbed)
     for what, services in (("No longer served", gone), ("Interrupted for a moment", paused)):
         if services:
             happens.append(f"  {what}: {', '.join(services)}\n", warn)
-    if harm := disconnected(before, wanted):
+    if harm := describe_disconnect_risk(before, wanted):
         happens.append(f"  {harm}\n", warn)
-    for name in _led_later(before, wanted):
+    for name in _clones_promoted_later(before, wanted):
         happens.append(
             f"  {name} is promoted only after it starts and its agent requests it; its dependents start then\n", warn
         )
@@ -110,15 +112,15 @@ def _parts(
     for finding in findings:
         mark, style = ("✗", bad) if finding.is_error else ("!", warn)
         wrong.append(f"  {mark} {finding.diagnostic.text()}\n", style)
-        if remedy := here(finding.diagnostic.remedy(), reviewed=True):
+        if remedy := with_editor_keys(finding.diagnostic.remedy(), reviewed=True):
             wrong.append(f"      {remedy}\n", styles.get("dim", Style()))
     if "key " in wrong.plain:
-        wrong.append(f"  {KEYS_THERE}\n", styles.get("dim", Style()))
+        wrong.append(f"  {EDITOR_KEYS_HINT}\n", styles.get("dim", Style()))
     if wrong:
         yield "Errors and warnings", wrong
 
 
-def _led_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
+def _clones_promoted_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
     """Yield new clones whose promotion a constraint requires. It cannot be predicted until their agent has run."""
     known = {each.get("id") for each in before.iterfind("configuration/resources//primitive")}
     needed = {

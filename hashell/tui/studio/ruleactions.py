@@ -10,11 +10,11 @@ from lxml import etree
 
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.draft.outline import RULES, SERVICES, Entry
-from hashell.authoring.forms.containers import as_they_start
+from hashell.authoring.forms.containers import sort_by_start_order
 from hashell.authoring.forms.opening import form_of
 from hashell.authoring.forms.places import Members
 from hashell.authoring.sentences.sentence import Sentence, new_rule, rule_of
-from hashell.client.fencequestion import ask_in_cluster
+from hashell.client.fencequestion import probe_device_in_cluster
 from hashell.client.source import LiveSource
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
@@ -25,7 +25,7 @@ from hashell.tui.studio.addbox import AddBox, agents_of
 from hashell.tui.studio.base import StudioBase
 from hashell.tui.studio.editing import Editor
 from hashell.tui.studio.fencingpage import FencingPage
-from hashell.tui.studio.forming import form_in
+from hashell.tui.studio.forming import build_form
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.pages import FencingScreen, GraphScreen
 from hashell.tui.studio.picklist import PickList
@@ -99,11 +99,11 @@ class RuleActions(StudioBase):
             self.outline.go_to(object_id(holder))
             await self.run_action("edit")
         elif here in alone and (others := [*groups, *(one for one in alone if one is not here)]):
-            self._ask_for_company(object_id(here), others)
+            self._choose_group_partner(object_id(here), others)
         else:
             await self.add("group")
 
-    def _ask_for_company(self, name: str, others: Sequence[etree._Element]) -> None:
+    def _choose_group_partner(self, name: str, others: Sequence[etree._Element]) -> None:
         """Ask which resource or group `name` should join, then open the group's form."""
         groups = {
             object_id(one): Members(self.desk.picture.config.find).read(one) for one in others if one.tag == "group"
@@ -118,7 +118,7 @@ class RuleActions(StudioBase):
             if other is not None and other in groups:
                 self.run_worker(self._join(name, other), group=OPENING)
             elif other is not None:
-                members = as_they_start(self.desk.picture.config, (name, other))
+                members = sort_by_start_order(self.desk.picture.config, (name, other))
                 self.run_worker(self.add("group", members=" ".join(members)))
 
         items = [(object_id(one), object_id(one), about(one)) for one in others]
@@ -130,9 +130,9 @@ class RuleActions(StudioBase):
     async def _join(self, name: str, group: str) -> None:
         """Open a group's form with `name` appended. Adding it last avoids restarting the other members."""
         try:
-            form = await form_in(self.desk, lambda config, agents: form_of(config, agents, group))
+            form = await build_form(self.desk, lambda config, agents: form_of(config, agents, group))
         except HashellError as error:
-            self.complain(error)
+            self.show_error(error)
         else:
             self.outline.go_to(group)
             await self.open_editor(FormView(form, typed={"members": f"{form.values['members']} {name}"}), group, group)
@@ -169,7 +169,7 @@ class RuleActions(StudioBase):
             self.only_passed = False
 
         source = self.view.watched.source
-        ask = partial(ask_in_cluster, source, environ=os.environ) if isinstance(source, LiveSource) else None
+        ask = partial(probe_device_in_cluster, source, environ=os.environ) if isinstance(source, LiveSource) else None
         self.app.push_screen(FencingScreen(self.view, self.desk.picture.config.root, ask), chosen)
 
     async def _switch_fencing_on(self) -> None:

@@ -126,7 +126,7 @@ class RuleView(Editor):
 
     def on_mount(self) -> None:
         self.focus_first()
-        self._go(next((n for n, slot in enumerate(self.slots) if self._is_open(slot)), 0))
+        self._move_to_slot(next((n for n, slot in enumerate(self.slots) if self._needs_input(slot)), 0))
 
     def focus_first(self) -> None:
         self.query_one(Slots).focus()
@@ -155,10 +155,10 @@ class RuleView(Editor):
     def _takes_several(self) -> bool:
         return self.field is not None and self.field.kind == "resources"
 
-    def _go(self, place: int) -> None:
+    def _move_to_slot(self, place: int) -> None:
         self._place = min(max(place, 0), len(self.slots) - 1)
         self.typed, self.marked, self._is_refused = None, self._marks(), False
-        self._offer()
+        self._update_choices()
         self._draw()
 
     def _marks(self) -> list[str]:
@@ -172,7 +172,7 @@ class RuleView(Editor):
         """Whether there is pending input that has not been stored in the slot."""
         return self.typed is not None or self.marked != self._marks()
 
-    def _offer(self) -> None:
+    def _update_choices(self) -> None:
         """List the choices that match the typed text."""
         choices = self.query_one(OptionList)
         field, value = self.field, self.sentence.values.get(self.slot, "")
@@ -183,10 +183,10 @@ class RuleView(Editor):
         if self.slot == MORE and not wanted and self._offered:
             self._offered.insert(0, _ENOUGH)
         choices.clear_options()
-        choices.add_options([Option(self._said(choice, field)) for choice in self._offered])
-        choices.highlighted = self._best(field, value)
+        choices.add_options([Option(self._render_choice(choice, field)) for choice in self._offered])
+        choices.highlighted = self._default_choice(field, value)
 
-    def _best(self, field: Field | None, value: str) -> int | None:
+    def _default_choice(self, field: Field | None, value: str) -> int | None:
         """Return the index of the choice to preselect: the slot's value, or the first match for the typed text.
 
         Nothing is preselected after a name has been erased.
@@ -199,7 +199,7 @@ class RuleView(Editor):
         listed = self.typed is None or (field is not None and field.kind in _LISTED)
         return 0 if self._offered and listed else None
 
-    def _said(self, choice: Choice, field: Field | None) -> Text:
+    def _render_choice(self, choice: Choice, field: Field | None) -> Text:
         """Render a choice: a name before its description, but a keyword after its meaning."""
         if field is not None and field.kind == "choice" and choice.about:
             is_said = choice.value in choice.about.replace(":", " ").split()
@@ -215,7 +215,7 @@ class RuleView(Editor):
         is_known = self._is_refused
         if self._is_changed and not self._take() and not is_known:
             return
-        self._go(event.to if event.to >= 0 else (self._place + event.step) % len(self.slots))
+        self._move_to_slot(event.to if event.to >= 0 else (self._place + event.step) % len(self.slots))
 
     def on_slots_chose(self, event: Slots.Chose) -> None:
         choices = self.query_one(OptionList)
@@ -233,7 +233,7 @@ class RuleView(Editor):
             self.typed = None
         elif event.letter == " " and not self.typed:
             if field.kind == "node":
-                self._tell(_ONE_NODE)
+                self._show_error(_ONE_NODE)
             return
         elif event.letter:
             self.typed = (self.typed or "") + event.letter
@@ -244,7 +244,7 @@ class RuleView(Editor):
             now = self.sentence.values.get(self.slot, "") if self.typed is None else self.typed
             self.typed = now[:-1]
         here = self._highlighted
-        self._offer()
+        self._update_choices()
         if self.marked and here in self._offered:
             self.query_one(OptionList).highlighted = self._offered.index(here)
         self._draw()
@@ -252,7 +252,7 @@ class RuleView(Editor):
     def on_slots_emptied(self) -> None:
         if self.field is not None:
             self.typed, self.marked, self._is_refused = "", [], False
-            self._offer()
+            self._update_choices()
             self._draw()
 
     @property
@@ -264,9 +264,9 @@ class RuleView(Editor):
         if self.slot == TAKE:
             self.action_done()
         elif self._take():
-            empty = [n for n, slot in enumerate(self.slots) if self._is_open(slot)]
+            empty = [n for n, slot in enumerate(self.slots) if self._needs_input(slot)]
             after = [n for n in empty if n > self._place]
-            self._go(next(iter(after or empty), self._next()))
+            self._move_to_slot(next(iter(after or empty), self._next()))
 
     def _next(self) -> int:
         """Return the index of the next slot, skipping the optional clauses to reach the accept button."""
@@ -280,7 +280,7 @@ class RuleView(Editor):
         self.on_slots_took()
         self.focus_first()
 
-    def _is_open(self, slot: str) -> bool:
+    def _needs_input(self, slot: str) -> bool:
         """Return whether a slot still needs input: it is missing or invalid, or is a new constraint's unchosen type."""
         if slot == "relation" and not self._is_decided:
             return True
@@ -300,18 +300,18 @@ class RuleView(Editor):
             more = [value] if self.typed and value not in self.marked else []
             value = " ".join([*self.marked, *more])
         if problem := field.problem(value) if value else "":
-            self._tell(f"{field.name} {problem}")
+            self._show_error(f"{field.name} {problem}")
             self._is_refused = True
             return False
         if self.slot != MORE or value:
-            self.sentence = self.sentence.having(self.slot, value)
+            self.sentence = self.sentence.with_value(self.slot, value)
         self.typed = None
-        self._say()
+        self._post_statement()
         return True
 
     # -- output -----------------------------------------------------------------------------------------------------
 
-    def _say(self) -> None:
+    def _post_statement(self) -> None:
         """Post the sentence's current statement and errors to the screen."""
         faults = tuple(self.sentence.faults().values())
         try:
@@ -320,11 +320,11 @@ class RuleView(Editor):
             statement, faults = None, (str(error),)
         self.post_message(self.Changed(statement, faults))
 
-    def _tell(self, fault: str) -> None:
+    def _show_error(self, fault: str) -> None:
         self.query_one("#rule-fault", Static).update(fault)
 
     def _draw(self) -> None:
-        self._tell("")
+        self._show_error("")
         field = self.field
         self.query_one(Slots).update(self._text())
         self.post_message(self.Explained(field.about if field is not None else "Enter puts the rule into the draft"))
@@ -365,8 +365,8 @@ class RuleView(Editor):
         except HashellError as error:
             faults = self.sentence.faults()
             missing = next((n for n, slot in enumerate(self.slots) if slot in faults), self._place)
-            self._go(missing)
-            self._tell(next(iter(faults.values()), str(error)))
+            self._move_to_slot(missing)
+            self._show_error(next(iter(faults.values()), str(error)))
             return None
 
     @property

@@ -9,24 +9,24 @@ from textual import events
 from textual.binding import Binding
 
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.outline import RULES, Entry, parts_of
-from hashell.authoring.draft.overlap import Overlap
+from hashell.authoring.draft.outline import RULES, Entry, descendant_ids
+from hashell.authoring.draft.overlap import DraftConflict
 from hashell.authoring.forms.adding import AS_TEXT
 from hashell.authoring.forms.opening import form_of, new_form
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.status.simulation.effects import listed
+from hashell.status.simulation.effects import format_name_list
 from hashell.tui.dialogs import Choose, Confirm
 from hashell.tui.grid import Grid
 from hashell.tui.keys import help_lines
 from hashell.tui.pages import Help
 from hashell.tui.studio.addbox import AddBox, agents_of
 from hashell.tui.studio.base import FOLLOW_SECONDS
-from hashell.tui.studio.desk import Desk
+from hashell.tui.studio.desk import DraftWorker
 from hashell.tui.studio.editing import Editor
-from hashell.tui.studio.filebox import FileBox, saved
-from hashell.tui.studio.forming import form_in
+from hashell.tui.studio.filebox import FileBox, saved_message
+from hashell.tui.studio.forming import build_form
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.keys import COMMANDS, MISTYPED
 from hashell.tui.studio.overlapbox import OverlapBox
@@ -42,7 +42,7 @@ _ALL = "*"  # the choice to delete a container with its members
 
 
 @dataclass(frozen=True)
-class Abandoned:
+class CancelledEdit:
     """A cancelled editor with its input and base draft, kept so that undo can reopen it."""
 
     editor: Editor
@@ -66,7 +66,7 @@ class Studio(RuleActions):
 
     def __init__(
         self,
-        desk: Desk,
+        desk: DraftWorker,
         view: ClusterView,
         *,
         can_edit: bool = True,
@@ -78,7 +78,7 @@ class Studio(RuleActions):
         self._wanted, self._begin, self._can_save = wanted, begin, can_save
         self.only_passed = begin == "fencing"
         self._title = ""  # title of the open editor
-        self._abandoned: Abandoned | None = None  #: until the draft is changed
+        self._abandoned: CancelledEdit | None = None  #: until the draft is changed
 
     async def on_mount(self) -> None:
         self.run_worker(self._open(), group=OPENING)
@@ -144,7 +144,7 @@ class Studio(RuleActions):
         if entry.section == RULES and await self.open_rule(entry.id):
             return
         try:
-            form = await form_in(self.desk, lambda config, agents: form_of(config, agents, entry.id))
+            form = await build_form(self.desk, lambda config, agents: form_of(config, agents, entry.id))
         except HashellError:
             await self.action_text()
         else:
@@ -182,16 +182,16 @@ class Studio(RuleActions):
             await self.open_editor(TextView("", self.knowledge, self.words), "", "new")
             return
         try:
-            form = await form_in(self.desk, lambda config, agents: new_form(config, agents, what))
+            form = await build_form(self.desk, lambda config, agents: new_form(config, agents, what))
         except HashellError as error:
-            self.complain(error)
+            self.show_error(error)
         else:
             await self.open_editor(FormView(form, given), form.subject, form.title)
 
     def on_editor_changed(self, event: Editor.Changed) -> None:
         if self.editor is None:  # already accepted into the draft
             return
-        ahead = self.look_away() if event.statement is None else self.look_ahead(event.statement)
+        ahead = self.clear_preview() if event.statement is None else self.look_ahead(event.statement)
         self.run_worker(ahead, group="check", exclusive=True)
 
     async def on_editor_done(self, event: Editor.Done) -> None:
@@ -199,7 +199,7 @@ class Studio(RuleActions):
 
     async def _put(self, text: str) -> bool:
         """Apply the edited statement to the draft and select its object. Return False after an error or conflict."""
-        edited, written, overlaps = self.edited, self.written.root, list[Overlap | None]()
+        edited, written, overlaps = self.edited, self.written.root, list[DraftConflict | None]()
         if edited and not self._is_typed:  # unchanged, so do not create an undo step
             await self.on_editor_left()
             return True
@@ -207,7 +207,7 @@ class Studio(RuleActions):
         if not await self.change(lambda draft: overlaps.append(draft.put(text, edited, written))):
             return False
         if overlaps[0] is not None:
-            self._ask_whose(overlaps[0], text)
+            self._resolve_conflict(overlaps[0], text)
             return False
         await self.close_editor()
         self.came()
@@ -215,7 +215,7 @@ class Studio(RuleActions):
         self.outline.go_to(new)
         return True
 
-    def _ask_whose(self, overlap: Overlap, text: str) -> None:
+    def _resolve_conflict(self, overlap: DraftConflict, text: str) -> None:
         """Ask the user to resolve a conflict with a commit made while the object was being edited."""
         edited, written = self.edited, self.written.root
 
@@ -241,14 +241,14 @@ class Studio(RuleActions):
         if editor is not None and self._is_typed:
             again = editor.again()
             again.was_left = True
-            left = Abandoned(again, self.edited, self._title, self.written)
+            left = CancelledEdit(again, self.edited, self._title, self.written)
         await self.close_editor()
         self.came()
         self._abandoned = left
         if left is not None:
             self.notify("edit cancelled; ^Z restores what you typed")
 
-    async def _bring_back(self, left: Abandoned) -> None:
+    async def _reopen_editor(self, left: CancelledEdit) -> None:
         """Reopen a cancelled editor."""
         await self.open_editor(left.editor, left.about, left.title, left.written)
 
@@ -261,7 +261,7 @@ class Studio(RuleActions):
         entry = self.outline.entry
         if entry is None or entry.mark == "-" or not self.may_edit():
             return
-        parts = parts_of(entry, self.desk.picture.entries)
+        parts = descendant_ids(entry, self.desk.picture.entries)
         if not parts:
             await self._delete([entry.id])
             return
@@ -271,15 +271,18 @@ class Studio(RuleActions):
                 self.run_worker(self._delete([entry.id, *parts] if which == _ALL else [entry.id]))
 
         stay = "is kept" if len(parts) == 1 else "are kept"
-        choices = [(_ALL, f"with {listed(parts)}"), (entry.id, f"the {entry.keyword} only: {listed(parts)} {stay}")]
+        choices = [
+            (_ALL, f"with {format_name_list(parts)}"),
+            (entry.id, f"the {entry.keyword} only: {format_name_list(parts)} {stay}"),
+        ]
         self.app.push_screen(Choose(f"Delete {entry.title}", choices), chosen)
 
     async def _delete(self, names: list[str]) -> None:
         entries, here = self.desk.picture.entries, self.outline.entry
         await self.change(lambda draft: draft.delete(*names, force=True))  # the review shows what would stop
-        self._stay_near(entries, here)
+        self._select_neighbour(entries, here)
 
-    def _stay_near(self, entries: Sequence[Entry], here: Entry | None) -> None:
+    def _select_neighbour(self, entries: Sequence[Entry], here: Entry | None) -> None:
         """Select the nearest remaining neighbour if `here` has left the tree. `entries` is the previous tree."""
         left = {entry.id for entry in self.desk.picture.entries}
         if here is not None and here.id not in left:
@@ -307,7 +310,7 @@ class Studio(RuleActions):
 
     async def action_undo(self) -> None:
         if self._abandoned is not None:
-            await self._bring_back(self._abandoned)
+            await self._reopen_editor(self._abandoned)
         elif self.may_edit():
             await self._step(Draft.undo, NOTHING_TO_UNDO)
 
@@ -327,7 +330,7 @@ class Studio(RuleActions):
             self.notify(otherwise, severity="warning")
         new = next((entry.id for entry in self.desk.picture.entries if entry.id not in known), "")
         if not new or not self.outline.go_to(new):
-            self._stay_near(entries, here)
+            self._select_neighbour(entries, here)
 
     async def action_review(self) -> None:
         """Open the review, first applying any open editor so that visible input is not left out of the commit."""
@@ -340,7 +343,7 @@ class Studio(RuleActions):
         if not self.desk.picture.changed:
             self.notify("the draft has no changes")
             return
-        known = self.forecast if self.sees_part() else self.forecaster.known(self.desk.picture.config.root)
+        known = self.forecast if self.is_restricted_by_acls() else self.forecaster.known(self.desk.picture.config.root)
         self.app.push_screen(Review(self.desk, self.view, self.styles_by_word, known), lambda _: self.came())
 
     def action_save(self) -> None:
@@ -366,7 +369,7 @@ class Studio(RuleActions):
 
     async def _save(self, path: Path) -> None:
         if await self.change(lambda draft: draft.save(path)):
-            self.notify(saved(path), markup=False)
+            self.notify(saved_message(path), markup=False)
 
     def action_load(self) -> None:
         def named(path: str | None) -> None:

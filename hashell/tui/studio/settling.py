@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.connect import open_cluster
-from hashell.client.underway import under_way
+from hashell.client.underway import describe_pending_operations
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.tui.keys import key_for
@@ -23,7 +23,7 @@ _UNDO = " z there rolls the change back."
 _SECONDS, _LOOK_SECONDS = 600.0, 0.5
 
 
-async def settled(source: Source, before: _Element, tell: Callable[[str], None]) -> list[str]:
+async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str], None]) -> list[str]:
     """Wait until the cluster is idle, and return the problems that are new since `before`. Raises HashellError.
 
     `tell` receives progress messages.
@@ -35,7 +35,7 @@ async def settled(source: Source, before: _Element, tell: Callable[[str], None])
         idle = asyncio.ensure_future(cluster.wait_idle(_SECONDS))
         try:
             while not (await asyncio.wait({idle}, timeout=_LOOK_SECONDS))[0]:
-                tell(under_way(await cluster.cib()))
+                tell(describe_pending_operations(await cluster.cib()))
         finally:
             idle.cancel()
         late = [] if await idle else [f"the cluster is still busy after {_SECONDS:.0f} s"]
@@ -49,4 +49,4 @@ def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> l
     known = {problem.what for problem in problems_of(build_board(before))}
     new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
     keys = _KEYS.format(_UNDO * stands)
-    return [problem.worded(key_for) for problem in new] + [keys] * any(problem.remedy for problem in new)
+    return [problem.render_message(key_for) for problem in new] + [keys] * any(problem.remedy for problem in new)

@@ -12,11 +12,11 @@ from textual.widgets import OptionList, TextArea
 from textual.widgets.option_list import Option
 
 from hashell.authoring.candidates import Candidate
-from hashell.authoring.knowledge import Knowledge
-from hashell.authoring.marks import Known, Span, first_fault, statement_spans
+from hashell.authoring.knowledge import CompletionCache
+from hashell.authoring.marks import ClusterLookup, Span, first_error_span, statement_spans
 from hashell.authoring.statements import complete_statement, statement_words
-from hashell.authoring.typed import joined, split_partial, unfinished
-from hashell.model.secrets import covered
+from hashell.authoring.typed import join_continuations, needs_continuation, split_partial
+from hashell.model.secrets import redact_keeping_columns
 from hashell.tui.studio.editing import Editor
 
 # Maximum number of completions listed; typing narrows them down.
@@ -47,9 +47,9 @@ class StatementArea(TextArea):
     def before_cursor(self) -> str:
         return self.get_text_range((0, 0), self.cursor_location)
 
-    def _seen_lines(self) -> list[str]:
+    def _redacted_lines(self) -> list[str]:
         if self._covered[0] != self.text:
-            self._covered = self.text, covered(self.text).split("\n")
+            self._covered = self.text, redact_keeping_columns(self.text).split("\n")
         return self._covered[1]
 
     def mark(self, spans: list[Span]) -> None:
@@ -60,7 +60,7 @@ class StatementArea(TextArea):
     def get_line(self, line_index: int) -> Text:
         """Return a highlighted line for display, with secrets masked."""
         line = super().get_line(line_index)
-        line.plain = self._seen_lines()[line_index]
+        line.plain = self._redacted_lines()[line_index]
         start = sum(len(text) + 1 for text in self.document.lines[:line_index])
         for span in sorted(self._spans, key=lambda each: each.kind == "wrong"):
             if span.start < start + len(line) and span.end > start:
@@ -71,7 +71,7 @@ class StatementArea(TextArea):
     async def _on_key(self, event: events.Key) -> None:
         row = self.cursor_location[0]
         answer: Message | None = None
-        if event.key == "enter" and not unfinished(self.before_cursor):
+        if event.key == "enter" and not needs_continuation(self.before_cursor):
             answer = self.Finished()
         elif event.key == "tab":  # keep the focus here; outside, the next key would run a command
             answer = self.Moved(0)
@@ -85,10 +85,10 @@ class StatementArea(TextArea):
             self.post_message(answer)
 
 
-class _Others:
+class _OtherObjects:
     """A view of the known objects that omits the one being edited, so that its id is not flagged as a duplicate."""
 
-    def __init__(self, known: Known, edited: str) -> None:
+    def __init__(self, known: ClusterLookup, edited: str) -> None:
         self._known, self._edited = known, edited
         self.parse, self.parameters, self.misspelt = known.parse, known.parameters, known.misspelt
 
@@ -106,10 +106,10 @@ class TextView(Editor):
     BINDINGS = [Binding("escape", "leave", "Leave")]
     keys = "Enter Done  Tab Complete  ^S Review  Esc Cancel"
 
-    def __init__(self, text: str, knowledge: Knowledge, styles: dict[str, Style], edited: str = "") -> None:
+    def __init__(self, text: str, knowledge: CompletionCache, styles: dict[str, Style], edited: str = "") -> None:
         super().__init__()
         self._text, self._knowledge, self._styles, self._edited = text, knowledge, styles, edited
-        self._others = _Others(knowledge, edited)
+        self._others = _OtherObjects(knowledge, edited)
         self._proposals: list[Candidate] = []
         self._seen: tuple[str, object] = ("", None)  # text and cursor position last analysed
 
@@ -133,14 +133,14 @@ class TextView(Editor):
             self._look()
 
     def on_text_area_changed(self) -> None:
-        self._look_again()
+        self._analyse_if_changed()
         text = self.area.text
         self.post_message(self.Changed(text if text.strip() else None))
 
     def on_text_area_selection_changed(self) -> None:
-        self._look_again()
+        self._analyse_if_changed()
 
-    def _look_again(self) -> None:
+    def _analyse_if_changed(self) -> None:
         now = self.area.text, self.area.cursor_location
         if now != self._seen:  # one key triggers both a text and a selection event
             self._seen = now
@@ -151,12 +151,12 @@ class TextView(Editor):
         area = self.area
         spans = statement_spans(area.text, self._others)
         area.mark(spans)
-        words, current = split_partial(joined(area.before_cursor))
+        words, current = split_partial(join_continuations(area.before_cursor))
         found = complete_statement(self._knowledge, words, current) if words else statement_words()
         unique = {each.text: each for each in found if each.text.startswith(current) and each.text != current}
         if list(unique.values()) != self._proposals:
             self._propose(list(unique.values()))
-        fault = first_fault(spans)
+        fault = first_error_span(spans)
         self.post_message(self.Explained(fault.message if fault is not None else ""))
 
     def _propose(self, found: list[Candidate]) -> None:
@@ -184,7 +184,7 @@ class TextView(Editor):
     def _take(self, proposal: Candidate) -> None:
         """Replace the word being typed with a completion."""
         area = self.area
-        _, current = split_partial(joined(area.before_cursor))
+        _, current = split_partial(join_continuations(area.before_cursor))
         row, column = area.cursor_location
         ending = "" if proposal.text.endswith(("=", ":", "/")) else " "
         area.replace(proposal.text + ending, (row, column - len(current)), (row, column))
@@ -209,7 +209,7 @@ def _proposal(candidate: Candidate) -> Text:
     return text.append(f"  {candidate.about}", Style(dim=True)) if candidate.about else text
 
 
-def coloured(text: str, knowledge: Knowledge, styles: dict[str, Style]) -> Text:
+def highlight_statement(text: str, knowledge: CompletionCache, styles: dict[str, Style]) -> Text:
     """Return `text` with syntax highlighting, for read-only display."""
     shown = Text(text)
     for span in statement_spans(text, knowledge):

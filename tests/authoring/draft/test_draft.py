@@ -11,11 +11,11 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.kept import Kept
-from hashell.authoring.draft.log import told
+from hashell.authoring.draft.kept import DraftStore
+from hashell.authoring.draft.log import redact_command
 from hashell.client.connection import Connection
 from hashell.client.source import FileSource
-from hashell.client.undo.change import put_back
+from hashell.client.undo.change import revert_changes
 from hashell.client.undo.record import Record
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN
@@ -170,7 +170,7 @@ def test_each_commit_is_taken_back_by_itself(path: Path) -> None:
     record = Record(FileSource(path))
     last, first = record.changes()
     assert (last.words(), first.words()) == ("db state=/run/2", "db state=/run/1")
-    before = put_back([last], draft.original.root)
+    before = revert_changes([last], draft.original.root)
     assert before.find(".//nvpair[@value='/run/1']") is not None
 
 
@@ -274,12 +274,12 @@ os.kill(os.getpid(), 9)
 def test_a_draft_outlives_the_hard_death_of_its_process(path: Path, tmp_path: Path) -> None:
     for _ in ("it was begun", "it was gone on with"):
         assert subprocess.run([sys.executable, "-c", DIES, str(path)]).returncode == -signal.SIGKILL
-        assert Kept(FileSource(path)).waiting(cluster()) == 1
+        assert DraftStore(FileSource(path)).waiting(cluster()) == 1
     draft = draft_of(path)
     assert draft.resume() is not None and draft.marks() == {"new": "+"}
     assert draft_of(path).resume() is None, "nobody takes what is being drawn"
     assert draft.undo()
-    draft.write_down()
+    draft.autosave()
     assert not list((tmp_path / "state/hashell/drafts").iterdir()), "what was dropped does not come back"
 
 
@@ -316,7 +316,7 @@ def test_a_draft_goes_on_by_the_way_that_is_open(path: Path, tmp_path: Path) -> 
     draft = Draft(Connection(place=lambda: FileSource(ways[-1])))
     draft.put(NEW)
     ways.append(other)
-    draft.go_on()
+    draft.disconnect_if_source_changed()
     assert draft.present().get("epoch") == "9"
     draft.commit()
     assert 'id="new"' in other.read_text() and 'id="new"' not in path.read_text()
@@ -370,12 +370,12 @@ def test_the_same_changed_by_others_is_asked_about(path: Path, theirs: str) -> N
     ],
 )
 def test_a_typed_secret_is_stars(command: str) -> None:
-    assert "sesame" not in told(command) and HIDDEN in told(command)
+    assert "sesame" not in redact_command(command) and HIDDEN in redact_command(command)
 
 
 def test_a_command_without_secrets_is_told_as_it_was_typed() -> None:
     for command in ('configure filter "sed s/a/b/"', "corosync set totem.token 3000"):
-        assert told(command) == command
+        assert redact_command(command) == command
 
 
 def test_a_tag_does_not_name_what_others_have_deleted(path: Path) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.log import Done, script_of
+from hashell.authoring.draft.log import LoggedCommand, format_script
 from hashell.client.connection import Connection
 from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
@@ -36,7 +36,7 @@ def test_what_was_one_commit_is_one_in_a_script(tmp_path: Path) -> None:
     draft.commit()
     assert len(draft.done) == 2
     draft.put("primitive never ocf:pacemaker:Dummy")
-    lines = ["set -e", f'hashell() {{ {sys.executable} -m hashell.cli "$@"; }}', *script_of(draft.done)]
+    lines = ["set -e", f'hashell() {{ {sys.executable} -m hashell.cli "$@"; }}', *format_script(draft.done)]
     assert not any("gone" in line for line in lines)
     known = {**os.environ, "CIB_file": str(scripted), "HOME": str(tmp_path), "XDG_STATE_HOME": str(tmp_path)}
     subprocess.run(["sh"], input="\n".join(lines), env=known, check=True, text=True)
@@ -47,11 +47,11 @@ def test_what_was_one_commit_is_one_in_a_script(tmp_path: Path) -> None:
 
 def test_what_was_taken_back_is_a_comment_as_is_what_took_it_back() -> None:
     done = [
-        Done(10, "resource stop web", ended=30),
-        Done(12, "configure load update - <<'.'\nproperty no-quorum-policy=stop\n.", ended=13),
-        Done(40, "configure rollback", ended=41),
-        Done(50, "resource start db", ended=51),
+        LoggedCommand(10, "resource stop web", ended=30),
+        LoggedCommand(12, "configure load update - <<'.'\nproperty no-quorum-policy=stop\n.", ended=13),
+        LoggedCommand(40, "configure rollback", ended=41),
+        LoggedCommand(50, "resource start db", ended=51),
     ]
-    lines = list(script_of(done, undone=(12.5, 45)))  # one of them was made elsewhere
+    lines = list(format_script(done, undone=(12.5, 45)))  # one of them was made elsewhere
     assert [line.startswith("# ") for line in lines] == [False, True, True, True, True, False]
     assert lines[1].endswith("taken back")

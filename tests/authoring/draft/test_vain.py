@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hashell.authoring.draft.draft import Finding
-from hashell.authoring.draft.vain import as_it_would_run, cannot_start
+from hashell.authoring.draft.vain import find_unstartable, with_unstartable_stopped
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
-from hashell.status.simulation.forecast import losses_of
+from hashell.status.simulation.forecast import node_loss_table
 from tests.grammar.sentences.constraints import configured
 
 TEXT = """primitive disk Dummy
@@ -25,13 +25,13 @@ def test_what_needs_a_resource_waits_for_it_in_vain() -> None:
         Finding("vip", NoNetwork(owner="vip", message="no network")),
         Finding("log", CheckWarning(owner="log", message="something else")),
     ]
-    reasons = cannot_start(found, configured(TEXT))
+    reasons = find_unstartable(found, configured(TEXT))
     assert reasons == {"vip": "no network", "web": "it needs vip", "cache": "it needs vip"}
 
 
 def test_the_loss_of_a_node_is_not_got_over_by_what_cannot_start() -> None:
     found = [Finding("vip", NoNetwork(owner="vip", message="no network"))]
     text = TEXT + "property stonith-enabled=false\n"
-    lines = losses_of(as_it_would_run(found, configured(text)))
+    lines = node_loss_table(with_unstartable_stopped(found, configured(text)))
     assert "nothing else is down" in lines[0] and lines[1] == "Not running even without a loss: cache, vip, web"
     assert not [line for line in lines[2:] if "vip" in line or "web" in line]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.authoring.agents import info_of
+from hashell.authoring.agents import build_agent_info
 from hashell.grammar.agents import AgentInfo, NoAgents
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
@@ -23,7 +23,7 @@ class Desk(NoAgents):
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
         known = known_metadata(standard, provider, agent)
-        return info_of(known, standard, provider, agent) if known is not None else None
+        return build_agent_info(known, standard, provider, agent) if known is not None else None
 
 
 DESK = Desk()

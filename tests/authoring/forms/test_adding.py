@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.forms.adding import addables, fitting
+from hashell.authoring.forms.adding import list_catalogue, search_catalogue
 from hashell.authoring.forms.opening import new_form
 from hashell.authoring.wizards import wizard_names
 from hashell.ra.catalogue import known_names, purposes
@@ -31,20 +31,20 @@ CONFIG = configured("rsc_template small ocf:pacemaker:Dummy")
     ],
 )
 def test_it_is_found_by_what_it_is_for(typed: str, wanted: str) -> None:
-    assert wanted in [thing.what for thing in fitting(addables(CONFIG), typed)[:5]]
+    assert wanted in [thing.what for thing in search_catalogue(list_catalogue(CONFIG), typed)[:5]]
 
 
 def test_without_a_word_the_set_ups_come_first() -> None:
-    first = fitting(addables(CONFIG), "")[: len(wizard_names())]
+    first = search_catalogue(list_catalogue(CONFIG), "")[: len(wizard_names())]
     assert all(thing.what.startswith(("wizard:", "@")) for thing in first) and first[0].what != first[-1].what
 
 
 def test_nothing_is_found_for_what_is_nothing() -> None:
-    assert fitting(addables(CONFIG), "qqqqqq") == []
+    assert search_catalogue(list_catalogue(CONFIG), "qqqqqq") == []
 
 
 def test_whatever_is_proposed_has_a_form() -> None:
-    for thing in addables(CONFIG):
+    for thing in list_catalogue(CONFIG):
         if thing.what != "text":
             form = new_form(CONFIG, DESK, thing.what)
             assert form.title and form.fields, thing.what
@@ -56,33 +56,35 @@ def test_the_table_of_purposes_names_what_there_is() -> None:
 
 
 def test_what_no_node_has_stands_last_and_says_so() -> None:
-    found = fitting(addables(CONFIG, ["ocf:hashell:webserver", "ocf:heartbeat:IPaddr2"], only=True), "website")
+    found = search_catalogue(
+        list_catalogue(CONFIG, ["ocf:hashell:webserver", "ocf:heartbeat:IPaddr2"], only=True), "website"
+    )
     assert [thing.what for thing in found[:2]] == ["wizard:website", "ocf:hashell:webserver"] and found[0].about
     assert {thing.what for thing in found[2:]} >= {"wizard:web-server", "ocf:heartbeat:apache"}
     assert all(thing.about.startswith("not installed here") for thing in found[2:])
-    assert fitting(addables(CONFIG, ["ocf:heartbeat:IPaddr2"], only=True), "floating address")[0].what == (
-        "wizard:virtual-ip"
-    )
+    assert search_catalogue(list_catalogue(CONFIG, ["ocf:heartbeat:IPaddr2"], only=True), "floating address")[
+        0
+    ].what == ("wizard:virtual-ip")
 
 
 def test_a_node_is_named_only_where_no_cluster_runs() -> None:
     for typed in ("node", "a node"):
-        assert fitting(addables(CONFIG), typed)[0].what == "node"
-    assert "node" not in [thing.what for thing in addables(CONFIG, only=True)]
+        assert search_catalogue(list_catalogue(CONFIG), typed)[0].what == "node"
+    assert "node" not in [thing.what for thing in list_catalogue(CONFIG, only=True)]
 
 
 def test_no_two_things_are_called_the_same() -> None:
-    names = [thing.name for thing in addables(CONFIG)]
+    names = [thing.name for thing in list_catalogue(CONFIG)]
     assert len(names) == len(set(names))
 
 
 def test_old_plug_ins_stand_behind_the_common_fence_agents_until_they_are_asked_for() -> None:
     installed = ["stonith:apcmaster", "stonith:external/ipmi", "stonith:fence_legacy", "stonith:fence_virsh"]
-    things = [thing for thing in addables(CONFIG, installed, only=True) if thing.what.startswith("stonith:")]
-    assert [thing.name for thing in fitting(things, "")[:2]] == ["fence_virsh", "fence_ipmilan"]
-    first = fitting(things, "ipmi")[0]
+    things = [thing for thing in list_catalogue(CONFIG, installed, only=True) if thing.what.startswith("stonith:")]
+    assert [thing.name for thing in search_catalogue(things, "")[:2]] == ["fence_virsh", "fence_ipmilan"]
+    first = search_catalogue(things, "ipmi")[0]
     assert first.name == "external/ipmi" and "cluster-glue" in first.about
 
 
 def test_an_agent_that_cuts_no_power_says_so() -> None:
-    assert "cuts no power" in fitting(addables(CONFIG, ["stonith:fence_lease"]), "fence_lease")[0].about
+    assert "cuts no power" in search_catalogue(list_catalogue(CONFIG, ["stonith:fence_lease"]), "fence_lease")[0].about

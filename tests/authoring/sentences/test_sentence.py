@@ -59,7 +59,7 @@ def test_a_wish_says_when_it_moves_what_runs() -> None:
     group = "primitive own Dummy meta resource-stickiness=200\ngroup all app own\n"
     config = configured(f"{TEXT}rsc_defaults resource-stickiness=1\n{group}")
     for name, points in (("web", "1"), ("own", "200"), ("all", "201"), ("/w.*/", "1")):
-        rule = new_rule(config, name).having("relation", "prefers")
+        rule = new_rule(config, name).with_value("relation", "prefers")
         assert f"moves for more than {points}, its resource-stickiness" in rule.slot("points").about
 
 
@@ -68,13 +68,13 @@ def test_a_new_rule_is_missing_something_until_it_is_whole(config: Configuration
     assert rule.faults() == {"2.resources": "resources is missing"}
     with pytest.raises(HashellError, match="is missing"):
         rule.statement()
-    assert rule.having("2.resources", "web").statement() == "colocation app-with-web-2 inf: app web"
+    assert rule.with_value("2.resources", "web").statement() == "colocation app-with-web-2 inf: app web"
 
 
 def test_the_name_follows_until_one_is_chosen(config: Configuration) -> None:
-    rule = new_rule(config, "app").having("2.resources", "db-clone")
+    rule = new_rule(config, "app").with_value("2.resources", "db-clone")
     assert rule.values["id"] == "app-with-db-clone"
-    named = rule.having("id", "mine").having("2.resources", "web")
+    named = rule.with_value("id", "mine").with_value("2.resources", "web")
     assert named.statement() == "colocation mine inf: app web"
 
 
@@ -85,29 +85,31 @@ def test_the_name_follows_until_one_is_chosen(config: Configuration) -> None:
 def test_another_relation_keeps_what_is_tied(config: Configuration, relation: str, statement: str) -> None:
     rule = rule_of(config, "web-with-db")
     assert rule is not None
-    assert rule.having("relation", relation).statement().splitlines()[-1] == statement
+    assert rule.with_value("relation", relation).statement().splitlines()[-1] == statement
 
 
 def test_what_waits_does_not_change_with_what_it_waits_for(config: Configuration) -> None:
-    rule = new_rule(config, "web", "after").having("1.resources", "db-clone").having("id", "o")
-    promoted = rule.having("1.action", "promote")
+    rule = new_rule(config, "web", "after").with_value("1.resources", "db-clone").with_value("id", "o")
+    promoted = rule.with_value("1.action", "promote")
     assert told(rule)[:2] == told(promoted)[:2] == ["[web]", "[starts]"]
     assert promoted.statement() == "order o db-clone:promote web:start"
     as_it_was = configured(TEXT + "order both db-clone:promote app\n")
     both = rule_of(as_it_was, "both")
     assert both is not None and told(both)[:2] == ["[app]", "[is promoted]"]
-    assert both.having("1.action", "stop").statement() == "order both db-clone:stop app:promote"
-    longer = both.having(MORE, "others").having("3.resources", "web")
+    assert both.with_value("1.action", "stop").statement() == "order both db-clone:stop app:promote"
+    longer = both.with_value(MORE, "others").with_value("3.resources", "web")
     assert longer.statement() == "order both db-clone:promote app:promote web"
 
 
 def test_a_node_becomes_a_condition(config: Configuration) -> None:
     rule = rule_of(config, "web-here")
     assert rule is not None
-    by_site = rule.having("where", "nodes where").having("if1.attribute", "site").having("if1.value", "paris")
+    by_site = (
+        rule.with_value("where", "nodes where").with_value("if1.attribute", "site").with_value("if1.value", "paris")
+    )
     assert by_site.statement() == "location web-here web rule 100: site eq paris"
-    assert by_site.having("where", "node2").statement() == "location web-here web 100: node2"
-    assert rule.having(MORE, "times").statement() == (
+    assert by_site.with_value("where", "node2").statement() == "location web-here web 100: node2"
+    assert rule.with_value(MORE, "times").statement() == (
         "location web-here web rule 100: #uname eq node1 and date spec hours=9-16"
     )
 
@@ -115,17 +117,22 @@ def test_a_node_becomes_a_condition(config: Configuration) -> None:
 def test_conditions_come_and_go(config: Configuration) -> None:
     rule = rule_of(config, "web-by-day")
     assert rule is not None
-    more = rule.having(MORE, "or").having("if3.attribute", "standby").having("if3.test", "not_defined")
+    more = rule.with_value(MORE, "or").with_value("if3.attribute", "standby").with_value("if3.test", "not_defined")
     assert more.statement().endswith("site eq berlin or date spec hours=9-16 or not_defined standby")
-    assert rule.having("if1.attribute", "").statement().endswith("rule 50: date spec hours=9-16")
+    assert rule.with_value("if1.attribute", "").statement().endswith("rule 50: date spec hours=9-16")
 
 
 def test_more_resources_make_sets(config: Configuration) -> None:
-    rule = new_rule(config, "web", "after").having("1.resources", "db-clone")
-    longer = rule.having(MORE, "others").having("3.resources", "app")
-    assert longer.having("id", "o").statement() == "order o db-clone web app"
-    assert longer.having("3.resources", "").having("id", "o").statement() == "order o db-clone web"
-    both = new_rule(config, "web app").having("2.resources", "db-clone").having("1.how", "any").having("id", "c")
+    rule = new_rule(config, "web", "after").with_value("1.resources", "db-clone")
+    longer = rule.with_value(MORE, "others").with_value("3.resources", "app")
+    assert longer.with_value("id", "o").statement() == "order o db-clone web app"
+    assert longer.with_value("3.resources", "").with_value("id", "o").statement() == "order o db-clone web"
+    both = (
+        new_rule(config, "web app")
+        .with_value("2.resources", "db-clone")
+        .with_value("1.how", "any")
+        .with_value("id", "c")
+    )
     assert both.statement() == "colocation c inf: ( web app ) db-clone"
 
 
@@ -142,7 +149,7 @@ def test_values_are_checked(config: Configuration, slot: str, value: str, fault:
     rule = rule_of(config, "web-with-db")
     assert rule is not None
     with pytest.raises(HashellError, match=fault):
-        rule.having(slot, value).statement()
+        rule.with_value(slot, value).statement()
 
 
 def test_slots_offer_what_there_is(config: Configuration) -> None:
@@ -167,7 +174,7 @@ def test_every_recorded_rule_can_be_edited_unless_it_is_xml() -> None:
 
 
 def test_to_prefer_a_node_is_a_wish_at_first(config: Configuration) -> None:
-    assert new_rule(config, "app").having("relation", "prefers").values["points"] == "100"
+    assert new_rule(config, "app").with_value("relation", "prefers").values["points"] == "100"
 
 
 def test_a_rule_offers_what_it_can_be_about() -> None:

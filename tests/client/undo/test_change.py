@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.client.undo.change import Change, change_between, put_back, standing
+from hashell.client.undo.change import Change, change_between, effective_changes, revert_changes
 
 SECRET = '<instance_attributes id="{0}-i"><nvpair id="{0}-p" name="passwd" value="Hush"/></instance_attributes>'
 
@@ -35,7 +35,7 @@ def test_what_was_not_changed_is_not_kept() -> None:
     old, new = (cib(primitive("a", inside) + primitive("b", other)) for inside in (own, own + stopped))
     change = between(old, new)
     assert b"Hush" not in etree.tostring(change.before) + etree.tostring(change.after)
-    assert etree.tostring(put_back([change], new)) == etree.tostring(old)
+    assert etree.tostring(revert_changes([change], new)) == etree.tostring(old)
 
 
 @pytest.mark.parametrize(
@@ -61,25 +61,25 @@ def test_a_change_in_words(old: etree._Element, new: etree._Element, words: str)
 
 def test_taking_it_back_in_words() -> None:
     options = '<nvpair id="x" name="x" value="1"/>', '<nvpair id="x" name="x" value="2"/>'
-    assert between(cib(options=options[0]), cib(primitive("a"), options[1])).words_back() == "a deleted, x=1"
+    assert between(cib(options=options[0]), cib(primitive("a"), options[1])).describe_reversal() == "a deleted, x=1"
 
 
 def test_what_leaves_a_group_is_not_deleted() -> None:
     together = cib(f'<group id="g">{primitive("a")}{primitive("b")}</group>')
     alone = between(together, cib(primitive("a") + primitive("b", PORT.format(2))))
     assert alone.words() == "a by itself, b by itself, b x=1, b port=2, 1 more"
-    assert alone.words_back() == "new g (a, b), b x unset, b port unset"
+    assert alone.describe_reversal() == "new g (a, b), b x unset, b port unset"
     joined = between(cib(f'<group id="g">{primitive("a")}</group>{primitive("b")}'), together)
-    assert (joined.words(), joined.words_back()) == ("b in g", "b by itself")
+    assert (joined.words(), joined.describe_reversal()) == ("b in g", "b by itself")
 
 
 def test_what_is_in_force() -> None:
     same = cib(), cib()
     first, second, back = between(*same, "1"), between(*same, "2"), between(*same, "3", ("2",))
-    assert [c.ident for c in standing([second, first])] == ["2", "1"]
-    assert [c.ident for c in standing([back, second, first])] == ["1"]
+    assert [c.ident for c in effective_changes([second, first])] == ["2", "1"]
+    assert [c.ident for c in effective_changes([back, second, first])] == ["1"]
     again = between(*same, "4", ("3",))
-    assert [c.ident for c in standing([again, back, second, first])] == ["2", "1"]
+    assert [c.ident for c in effective_changes([again, back, second, first])] == ["2", "1"]
 
 
 def test_what_the_cluster_writes_is_nobodys_change() -> None:
@@ -89,4 +89,4 @@ def test_what_the_cluster_writes_is_nobodys_change() -> None:
     change = between(cib(options=own.format(1)), cib(options=own.format(2) + set_by_user))
     assert change.words() == "x=1"
     now = cib(options=own.format(3) + set_by_user)
-    assert etree.tostring(put_back([change], now)) == etree.tostring(cib(options=own.format(3)))
+    assert etree.tostring(revert_changes([change], now)) == etree.tostring(cib(options=own.format(3)))

@@ -7,7 +7,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.source import FileSource
-from hashell.client.undo.failing import failing
+from hashell.client.undo.failing import find_prior_failures
 from hashell.client.undo.record import Record
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 
@@ -31,9 +31,9 @@ def _failed(name: str, why: str) -> str:
 
 def test_what_is_changed_and_did_not_run_is_remembered_with_the_reason() -> None:
     old = _cib(state(1, _failed("vip", "no card") + _failed("db", "no disk")) + state(2))
-    assert failing(old, _cib("", "vip"), old) == ("vip: no card",)
+    assert find_prior_failures(old, _cib("", "vip"), old) == ("vip: no card",)
     elsewhere = _cib(state(1, _failed("vip", "no card")) + state(2, ran("vip")))
-    assert not failing(old, _cib("", "vip"), elsewhere), "it ran on another node"
+    assert not find_prior_failures(old, _cib("", "vip"), elsewhere), "it ran on another node"
 
 
 def test_the_record_says_who_it_was_and_what_had_failed(tmp_path: Path) -> None:
@@ -43,5 +43,5 @@ def test_the_record_says_who_it_was_and_what_had_failed(tmp_path: Path) -> None:
     )
     [change] = Record(FileSource(tmp_path / "cib.xml"), environ).changes()
     assert change.failed == ("vip: a\tcard", "db: no disk")
-    assert change.who.endswith(" from 192.0.2.7") and change.stranger("anna") == change.who
-    assert not change.stranger(change.who)
+    assert change.who.endswith(" from 192.0.2.7") and change.other_author("anna") == change.who
+    assert not change.other_author(change.who)

@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.client.connect import open_cluster
 from hashell.client.source import FileSource, LiveSource
 from hashell.client.undo import record as module
-from hashell.client.undo.record import FORGET, Record, record_folder
+from hashell.client.undo.record import FORGET, Record, record_directory
 from hashell.settings import NodeSettings
 
 CIB = '<cib epoch="{}"><configuration><resources>{}</resources></configuration></cib>'
@@ -59,9 +59,9 @@ def test_the_shell_of_another_machine_forgets_the_same_file(tmp_path: Path, vari
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="files can be given away by root only")
 def test_root_in_the_home_of_another_user_has_his_own(tmp_path: Path) -> None:
-    assert record_folder({"HOME": str(tmp_path)}) == tmp_path / ".local/state/hashell/changes"
+    assert record_directory({"HOME": str(tmp_path)}) == tmp_path / ".local/state/hashell/changes"
     os.chown(tmp_path, 65534, 65534)
-    assert record_folder({"HOME": str(tmp_path)}) == Path(pwd.getpwuid(0).pw_dir) / ".local/state/hashell/changes"
+    assert record_directory({"HOME": str(tmp_path)}) == Path(pwd.getpwuid(0).pw_dir) / ".local/state/hashell/changes"
 
 
 def test_the_newest_are_kept(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -104,14 +104,14 @@ def test_what_nothing_is_left_of_cannot_be_taken_back(record: Record) -> None:
 
 def test_who_holds_the_record_for_long_holds_nobody_up(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
     record.note(cib(), cib("a"))
-    monkeypatch.setattr(module, "PATIENCE", 0.0)
+    monkeypatch.setattr(module, "LOCK_TIMEOUT", 0.0)
     with record._locked():
         record.note(cib(), cib("b"))
     assert "another process" in record.problem and len(record.changes()) == 1
 
 
 def test_many_writers_lose_nothing(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "PATIENCE", 600.0)
+    monkeypatch.setattr(module, "LOCK_TIMEOUT", 600.0)
     source = FileSource(record.path.parents[3] / "cib.xml")
 
     def write(number: int) -> None:

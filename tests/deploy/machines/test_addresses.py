@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.machines.addresses import address_of
+from hashell.deploy.machines.addresses import find_local_address
 from hashell.model.diagnostics import HashellError
 
 ONE = (
@@ -26,12 +26,12 @@ def _without_route(monkeypatch: pytest.MonkeyPatch, listed: bytes) -> None:
 
 def test_the_only_address_is_taken_where_no_route_tells_which(monkeypatch: pytest.MonkeyPatch) -> None:
     _without_route(monkeypatch, ONE)
-    assert (address_of(), address_of(ipv6=True)) == ("192.0.2.11", "2001:db8::11")
+    assert (find_local_address(), find_local_address(ipv6=True)) == ("192.0.2.11", "2001:db8::11")
     with pytest.raises(HashellError, match="no route"):
-        address_of(towards="198.51.100.1")
+        find_local_address(towards="198.51.100.1")
 
 
 def test_one_of_several_has_to_be_named(monkeypatch: pytest.MonkeyPatch) -> None:
     _without_route(monkeypatch, ONE + b"3: eth1    inet 198.51.100.11/24 scope global eth1\n")
     with pytest.raises(HashellError, match=r"-i 192\.0\.2\.11\|198\.51\.100\.11"):
-        address_of()
+        find_local_address()

@@ -42,7 +42,7 @@ def test_a_machine_that_lets_nobody_in_is_named(monkeypatch: pytest.MonkeyPatch)
         return CompletedProcess(command, 0, b"ssh-ed25519 AAAA root\nknown\nssh-ed25519 BBBB\n", b"")
 
     monkeypatch.setattr(Host, "run", run)
-    monkeypatch.setattr(sshkeys, "this_machine", lambda: "node2")
+    monkeypatch.setattr(sshkeys, "local_hostname", lambda: "node2")
     told: list[Diagnostic] = []
     sshkeys.exchange(told.append, ["node2", "node1"], Host("node1", NodeSettings()))
     (said,) = map(str, told)
@@ -59,5 +59,5 @@ def test_a_key_without_its_public_half_serves(tmp_path: Path, monkeypatch: pytes
     getent.write_text(f"#!/bin/sh\necho 'root:x:0:0::{tmp_path}:/bin/sh'\n")
     getent.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    keys, _ = sshkeys._meet(lambda _: None, Host("node1", NodeSettings(), local=True), [], [])
+    keys, _ = sshkeys._sync_keys(lambda _: None, Host("node1", NodeSettings(), local=True), [], [])
     assert [one.split()[:2] for one in keys] == [expected] and key.read_bytes() == secret

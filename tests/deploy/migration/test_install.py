@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.deploy.migration.install import FILES, digest_of
+from hashell.deploy.migration.install import FILES, wheel_digest
 from hashell.model.diagnostics import HashellError
 
 
@@ -21,10 +21,10 @@ def test_a_wheel_has_the_digest_of_what_it_installs(tmp_path: Path) -> None:
     done = subprocess.run(
         ["sh", "-c", f"{FILES} | sha256sum"], cwd=tmp_path / "site", capture_output=True, text=True, check=True
     )
-    assert done.stdout.split()[0] == digest_of(wheel)
+    assert done.stdout.split()[0] == wheel_digest(wheel)
 
 
 def test_what_is_no_wheel_of_ours_is_refused(tmp_path: Path) -> None:
     (tmp_path / "a.whl").write_text("nothing")
     with pytest.raises(HashellError, match="is no wheel"):
-        digest_of(tmp_path / "a.whl")
+        wheel_digest(tmp_path / "a.whl")

@@ -10,7 +10,7 @@ import pytest
 from hashell.client.hosts import Host
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import releases
-from hashell.deploy.migration.releases import Release, apart, look
+from hashell.deploy.migration.releases import Release, query_releases, version_skew_warnings
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
@@ -34,7 +34,7 @@ class Machine(Host):
 
 
 def told(*machines: Release) -> list[str]:
-    return [f"{one.text()}; {one.remedy()}" for one in apart(machines)]
+    return [f"{one.text()}; {one.remedy()}" for one in version_skew_warnings(machines)]
 
 
 def test_who_has_a_former_release_is_told_with_what_ends_it() -> None:
@@ -49,7 +49,9 @@ def test_who_has_a_former_release_is_told_with_what_ends_it() -> None:
 
 def test_a_machine_that_is_off_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(releases, "_is_behind", lambda host: False)
-    assert look([Machine("node1", has=["1.0.1"]), Machine("node2", is_off=True)]) == [Release("node1", "1.0.1")]
+    assert query_releases([Machine("node1", has=["1.0.1"]), Machine("node2", is_off=True)]) == [
+        Release("node1", "1.0.1")
+    ]
 
 
 def test_the_others_get_the_release_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -57,8 +59,8 @@ def test_the_others_get_the_release_of_this_machine(monkeypatch: pytest.MonkeyPa
     hosts = [Machine("node1", has=[VERSION]), Machine("node2", has=["0.9"]), Machine("node3", has=["0.9"])]
     monkeypatch.setattr(releases, "_is_behind", lambda host: False)
     monkeypatch.setattr(upgrading, "all_hosts", lambda environ: hosts)
-    monkeypatch.setattr(upgrading, "members", lambda session: hosts)
-    monkeypatch.setattr(packages, "renew", lambda tell, host: host.has.append(VERSION))
+    monkeypatch.setattr(upgrading, "member_hosts", lambda session: hosts)
+    monkeypatch.setattr(packages, "upgrade_packages", lambda tell, host: host.has.append(VERSION))
     session = Session()
     session.options.yes = True
     upgrading.upgrade(session, parse_words("cluster upgrade", ["--install", "node2"]))

@@ -10,32 +10,32 @@ from pathlib import Path
 import pytest
 
 from hashell.deploy.migration import marks, order, rolling
-from hashell.deploy.migration.exchange import Exchange
-from hashell.deploy.migration.order import Order
+from hashell.deploy.migration.exchange import SwitchStack
+from hashell.deploy.migration.order import RollingJob
 from hashell.deploy.migration.restart import Restart
 from hashell.deploy.migration.stacks import STACKS
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.turns import INSTALL, Turn
+from hashell.model.turns import INSTALL, RollingMarker
 from tests.deploy.migration.world import NAMES, Watcher, World, machines
 
 
 @pytest.fixture(autouse=True)
 def _no_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     """The lock is a program on a real machine, and a disk without power loss need not be waited for."""
-    monkeypatch.setattr(rolling, "locked", lambda *_: nullcontext())
+    monkeypatch.setattr(rolling, "lock_node_list", lambda *_: nullcontext())
     monkeypatch.setattr(os, "fsync", lambda _: None)
 
 
 def call(world: World, folder: Path, to: str, *, standby: bool = True) -> list[str]:
     """`cluster migrate --to`, as somebody types it again and again; what it told."""
     told: list[Diagnostic] = []
-    hosts, work = machines(world, folder), Exchange(STACKS[to])
+    hosts, work = machines(world, folder), SwitchStack(STACKS[to])
     begun = order.read(hosts[0].settings)
-    ordered = replace(begun or Order(to, NAMES, standby, ["web"]), work=to)
+    ordered = replace(begun or RollingJob(to, NAMES, standby, ["web"]), work=to)
     order.write(hosts[0].settings, ordered)
-    if rolling.is_broken_off(Watcher(world), ordered):
-        rolling.finish(told.append, Watcher(world), hosts, ordered, work)
-    rolling.carry_on(told.append, Watcher(world), hosts, replace(ordered, turn=""), work)
+    if rolling.is_interrupted(Watcher(world), ordered):
+        rolling.finish_interrupted(told.append, Watcher(world), hosts, ordered, work)
+    rolling.change_remaining_nodes(told.append, Watcher(world), hosts, replace(ordered, turn=""), work)
     return [one.text() for one in told]
 
 
@@ -77,7 +77,7 @@ def test_a_machine_that_loses_its_power_in_its_turn_is_finished_later(tmp_path: 
 
 def test_what_was_left_in_standby_ends_also_where_services_are_left_alone(tmp_path: Path) -> None:
     world = World()
-    marks.set_standby(world.cib, Turn("node2", "hashell", "node3"))
+    marks.set_standby(world.cib, RollingMarker("node2", "hashell", "node3"))
     call(world, tmp_path, "hashell", standby=False)
     assert is_finished(world, tmp_path, "hashell")
 
@@ -85,7 +85,7 @@ def test_what_was_left_in_standby_ends_also_where_services_are_left_alone(tmp_pa
 def test_a_node_that_is_as_it_shall_be_keeps_its_services(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever broke off its turn, and has it taken back, wants nothing to move."""
     world, left = World(), list[str]()
-    order.write(machines(world, tmp_path)[0].settings, Order("pacemaker", NAMES, turn="node1"))
+    order.write(machines(world, tmp_path)[0].settings, RollingJob("pacemaker", NAMES, turn="node1"))
     monkeypatch.setattr(marks, "set_standby", lambda _, turn: left.append(turn.node))
     call(world, tmp_path, "pacemaker")
     assert not left and is_finished(world, tmp_path, "pacemaker")
@@ -96,8 +96,10 @@ def test_a_restart_is_for_nodes_of_the_former_release(tmp_path: Path, standby: b
     world, told = World(outdated={"node2"}), list[Diagnostic]()
     for units in (world.active, world.at_boot):
         units.update({name: {"hashelld"} for name in NAMES})
-    ordered = Order(INSTALL, NAMES, standby)
-    rolling.carry_on(told.append, Watcher(world), machines(world, tmp_path), ordered, Restart(), alone=True)
+    ordered = RollingJob(INSTALL, NAMES, standby)
+    rolling.change_remaining_nodes(
+        told.append, Watcher(world), machines(world, tmp_path), ordered, Restart(), alone=True
+    )
     assert not world.outdated and is_finished(world, tmp_path, "hashell")
     assert [one.text() for one in told if "the node stops" in one.text()] == [
         "node2: the node stops; the installed release takes over"
@@ -106,9 +108,9 @@ def test_a_restart_is_for_nodes_of_the_former_release(tmp_path: Path, standby: b
 
 def test_only_one_works_on_an_order(tmp_path: Path) -> None:
     settings = machines(World(), tmp_path)[0].settings
-    with order.held(settings), pytest.raises(HashellError, match="being changed already"), order.held(settings):
+    with order.lock_job(settings), pytest.raises(HashellError, match="being changed already"), order.lock_job(settings):
         pass
-    with order.held(settings):
+    with order.lock_job(settings):
         pass
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.deploy.migration.stacks import HASHELL, PACEMAKER, read
+from hashell.deploy.migration.stacks import HASHELL, PACEMAKER, parse_units
 
 _SAID = """Id=hashelld.service
 ActiveState={}
@@ -19,22 +19,24 @@ UnitFileState=enabled
 
 
 def test_what_runs_and_what_is_started_at_boot() -> None:
-    pacemaker = read(_SAID.format("inactive", "disabled", "active", "active"))
+    pacemaker = parse_units(_SAID.format("inactive", "disabled", "active", "active"))
     assert pacemaker.stack is PACEMAKER is pacemaker.starting
-    assert pacemaker.is_whole(PACEMAKER) and not pacemaker.is_whole(HASHELL)
+    assert pacemaker.runs_exclusively(PACEMAKER) and not pacemaker.runs_exclusively(HASHELL)
 
 
 def test_a_node_that_is_about_to_start_or_end_runs() -> None:
-    assert read(_SAID.format("activating", "enabled", "inactive", "inactive")).stack is HASHELL
-    assert read(_SAID.format("inactive", "disabled", "active", "deactivating")).stack is PACEMAKER
-    assert read(_SAID.format("failed", "enabled", "active", "inactive")).stack is None
+    assert parse_units(_SAID.format("activating", "enabled", "inactive", "inactive")).stack is HASHELL
+    assert parse_units(_SAID.format("inactive", "disabled", "active", "deactivating")).stack is PACEMAKER
+    assert parse_units(_SAID.format("failed", "enabled", "active", "inactive")).stack is None
 
 
 def test_both_at_boot_is_neither() -> None:
-    both = read(_SAID.format("active", "enabled", "inactive", "inactive"))
-    assert both.stack is HASHELL and not both.is_whole(HASHELL)
+    both = parse_units(_SAID.format("active", "enabled", "inactive", "inactive"))
+    assert both.stack is HASHELL and not both.runs_exclusively(HASHELL)
 
 
 def test_proxies_of_hashelld_do_not_count_as_pacemaker():
     proxy = "active\nSyslogIdentifier=hashell-units"
-    assert read(_SAID.replace("=enabled", "=disabled").format("active", "enabled", proxy, proxy)).is_whole(HASHELL)
+    assert parse_units(
+        _SAID.replace("=enabled", "=disabled").format("active", "enabled", proxy, proxy)
+    ).runs_exclusively(HASHELL)

@@ -8,21 +8,21 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import this_host
-from hashell.deploy.migration.facts import Facts, look, read
+from hashell.deploy.migration.facts import Facts, gather_facts, parse_facts
 from hashell.deploy.migration.stacks import HASHELL, PACEMAKER, Services, Stack
 from hashell.deploy.migration.survey import (
-    of_boot,
-    of_configuration,
-    of_exchange,
-    of_machines,
-    of_quorum,
+    check_boot_units,
+    check_configuration,
+    check_hosts,
+    check_quorum,
+    check_stack_switch,
     required_files,
 )
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.release import VERSION
 from hashell.model.xmltext import parse
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 
 SAID = f"""user 0
 hashell hashell {VERSION} (CRM feature set 3.20.0)
@@ -34,8 +34,8 @@ sbd disabled
 qdevice
 lacks /usr/sbin/fence_none
 """
-WELL = read("node1", SAID, Services({}))
-CONF = new_text("site", {"node1": "192.0.2.1", "node2": "192.0.2.2", "node3": "192.0.2.3"}, "knet")
+WELL = parse_facts("node1", SAID, Services({}))
+CONF = generate_corosync_conf("site", {"node1": "192.0.2.1", "node2": "192.0.2.2", "node3": "192.0.2.3"}, "knet")
 
 
 def cib(options: str = "", resources: str = "", status: str = "") -> Cib:
@@ -59,7 +59,7 @@ def test_what_a_machine_says() -> None:
 
 @pytest.mark.parametrize("after", [HASHELL, PACEMAKER])
 def test_nothing_speaks_against_a_plain_cluster(after: Stack) -> None:
-    assert obstacles([*of_machines([WELL]), *of_quorum(CONF), *of_exchange(cib(), CONF, [WELL], after)]) == []
+    assert obstacles([*check_hosts([WELL]), *check_quorum(CONF), *check_stack_switch(cib(), CONF, [WELL], after)]) == []
 
 
 @pytest.mark.parametrize(
@@ -75,8 +75,8 @@ def test_nothing_speaks_against_a_plain_cluster(after: Stack) -> None:
     ],
 )
 def test_what_a_machine_lacks(line: str, after: Stack, said: str) -> None:
-    machine = read("node2", f"{SAID}{line}\n", Services({}))
-    (found,) = obstacles([*of_machines([machine]), *of_exchange(cib(), CONF, [machine], after)])
+    machine = parse_facts("node2", f"{SAID}{line}\n", Services({}))
+    (found,) = obstacles([*check_hosts([machine]), *check_stack_switch(cib(), CONF, [machine], after)])
     assert "node2" in found and said in found
 
 
@@ -84,8 +84,8 @@ def test_agents_that_the_other_stack_does_not_have() -> None:
     ours = '<primitive id="web" class="ocf" provider="hashell" type="webserver"/>'
     fence = '<primitive id="power" class="stonith" type="fence_none"/>'
     found = cib(resources=ours + fence)
-    assert "only hashell has the agents of web" in obstacles(of_exchange(found, CONF, [WELL], PACEMAKER))
-    told = obstacles(of_exchange(found, CONF, [WELL], HASHELL))
+    assert "only hashell has the agents of web" in obstacles(check_stack_switch(found, CONF, [WELL], PACEMAKER))
+    told = obstacles(check_stack_switch(found, CONF, [WELL], HASHELL))
     assert told == ["power cannot run under hashell on node1: there is no /usr/sbin/fence_none"]
 
 
@@ -108,13 +108,13 @@ def test_fence_agents_are_looked_for_where_each_stack_finds_them(
     monkeypatch.setattr("hashell.ra.fence.PLUGINS", tmp_path / "lib")
     monkeypatch.setattr("hashell.ra.fence._PLUGINS_64", tmp_path / "lib64")
     monkeypatch.setattr("hashell.ra.fence._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
-    monkeypatch.setattr("hashell.deploy.migration.stacks.look", lambda host: Services({}))
+    monkeypatch.setattr("hashell.deploy.migration.stacks.query_units", lambda host: Services({}))
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).touch(0o755)
     found = cib(resources=f'<template id="t" class="stonith" type="{agent}"/><primitive id="pdu" template="t"/>')
     for after in (HASHELL, PACEMAKER):
-        machine = look(this_host(), required_files(found, after))
-        blocked = any(text.startswith("pdu ") for text in obstacles(of_exchange(found, CONF, [machine], after)))
+        machine = gather_facts(this_host(), required_files(found, after))
+        blocked = any(text.startswith("pdu ") for text in obstacles(check_stack_switch(found, CONF, [machine], after)))
         assert blocked is (after not in runs_under)
 
 
@@ -126,20 +126,20 @@ def test_an_action_parameter_is_reported_where_its_effect_changes(after: Stack, 
         f'<nvpair id="{value}-p" name="action" value="{value}"/></instance_attributes></primitive>'
         for value in ("off", "reboot", "poweroff")
     )
-    found = of_exchange(cib(resources=devices), CONF, [Facts("node1", pacemaker=release)], after)
+    found = check_stack_switch(cib(resources=devices), CONF, [Facts("node1", pacemaker=release)], after)
     assert [one.text().split()[0] for one in found if one.severity is Severity.WARNING] == [differs]
 
 
 def test_an_agent_that_one_node_lacks_is_only_a_warning() -> None:
     fence = cib(resources='<primitive id="power" class="stonith" type="fence_none"/>')
-    found = of_exchange(fence, CONF, [WELL, Facts("node2", hashell=VERSION, conf="1234  -")], HASHELL)
+    found = check_stack_switch(fence, CONF, [WELL, Facts("node2", hashell=VERSION, conf="1234  -")], HASHELL)
     assert [(one.severity, "on node1:" in one.text()) for one in found] == [("warning", True)]
 
 
 def test_two_nodes_without_quorum_for_one() -> None:
-    two = new_text("site", {"node1": "192.0.2.1", "node2": "192.0.2.2"}, "knet")
-    assert obstacles(of_quorum(two)) == []
-    assert "no quorum" in obstacles(of_quorum(two.replace("two_node: 1", "")))[0]
+    two = generate_corosync_conf("site", {"node1": "192.0.2.1", "node2": "192.0.2.2"}, "knet")
+    assert obstacles(check_quorum(two)) == []
+    assert "no quorum" in obstacles(check_quorum(two.replace("two_node: 1", "")))[0]
 
 
 def test_a_standby_that_the_restart_would_end() -> None:
@@ -147,15 +147,15 @@ def test_a_standby_that_the_restart_would_end() -> None:
         '<node_state id="2" uname="node2"><transient_attributes id="2"><instance_attributes id="s">'
         '<nvpair id="s-standby" name="standby" value="on"/></instance_attributes></transient_attributes></node_state>'
     )
-    assert "node2 is in standby until its restart" in obstacles(of_configuration(cib(status=state)))[0]
+    assert "node2 is in standby until its restart" in obstacles(check_configuration(cib(status=state)))[0]
 
 
 def test_options_of_one_side_are_told() -> None:
     lease = '<nvpair id="a" name="fencing-lease" value="no"/>'
     odd = '<nvpair id="b" name="site-wide" value="1"/>'
-    to_pacemaker = [one.text() for one in of_exchange(cib(lease), CONF, [WELL], PACEMAKER)]
+    to_pacemaker = [one.text() for one in check_stack_switch(cib(lease), CONF, [WELL], PACEMAKER)]
     assert to_pacemaker == ["Pacemaker does not know fencing-lease, and ignores it"]
-    assert [one.text() for one in of_exchange(cib(odd), CONF, [WELL], HASHELL)] == [
+    assert [one.text() for one in check_stack_switch(cib(odd), CONF, [WELL], HASHELL)] == [
         "hashell does not know the option site-wide, and ignores it"
     ]
 
@@ -163,28 +163,28 @@ def test_options_of_one_side_are_told() -> None:
 def test_a_node_has_to_come_back_with_what_ran_it() -> None:
     alone = Services({"hashelld": "active"})
     (found,) = obstacles(
-        of_boot([Facts("node1", alone), Facts("node2", Services(alone.states, frozenset({"hashelld"})))])
+        check_boot_units([Facts("node1", alone), Facts("node2", Services(alone.states, frozenset({"hashelld"})))])
     )
     assert found == "node1 runs hashell, which is not started at boot"
 
 
 def test_pacemaker_needs_sbd_where_nodes_fence_themselves() -> None:
     waits = '<nvpair id="w" name="stonith-watchdog-timeout" value="10s"/>'
-    watched = read("node1", f"{SAID}sbd enabled\n", Services({}))
-    assert "needs sbd for that on node1" in obstacles(of_exchange(cib(waits), CONF, [WELL], PACEMAKER))[0]
-    assert obstacles(of_exchange(cib(waits), CONF, [watched], PACEMAKER)) == []
-    assert obstacles(of_exchange(cib(waits), CONF, [watched], HASHELL)) == []
+    watched = parse_facts("node1", f"{SAID}sbd enabled\n", Services({}))
+    assert "needs sbd for that on node1" in obstacles(check_stack_switch(cib(waits), CONF, [WELL], PACEMAKER))[0]
+    assert obstacles(check_stack_switch(cib(waits), CONF, [watched], PACEMAKER)) == []
+    assert obstacles(check_stack_switch(cib(waits), CONF, [watched], HASHELL)) == []
 
 
 def test_corosync_needs_its_client_of_a_quorum_device() -> None:
     device = "device {\n model: net\n net {\n host: witness\n }\n }\n"
     conf = CONF.replace("provider: corosync_votequorum", f"provider: corosync_votequorum\n{device}")
-    has = read("node1", f"{SAID}qdevice # /lib/systemd/system/corosync-qdevice.service\n", Services({}))
-    assert "quorum device from node1" in obstacles(of_exchange(cib(), conf, [WELL], PACEMAKER))[0]
-    assert obstacles(of_exchange(cib(), conf, [has], PACEMAKER)) == []
+    has = parse_facts("node1", f"{SAID}qdevice # /lib/systemd/system/corosync-qdevice.service\n", Services({}))
+    assert "quorum device from node1" in obstacles(check_stack_switch(cib(), conf, [WELL], PACEMAKER))[0]
+    assert obstacles(check_stack_switch(cib(), conf, [has], PACEMAKER)) == []
 
 
 def test_corosyncs_quorum_device_at_boot_would_bring_corosync_along() -> None:
     boot = frozenset({"hashelld"})
-    assert Services({"hashelld": "active"}, boot).is_whole(HASHELL)
-    assert not Services({"hashelld": "active"}, boot | {"corosync-qdevice"}).is_whole(HASHELL)
+    assert Services({"hashelld": "active"}, boot).runs_exclusively(HASHELL)
+    assert not Services({"hashelld": "active"}, boot | {"corosync-qdevice"}).runs_exclusively(HASHELL)

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.remotes.credentials import DEFAULT_KEY, of_cluster
-from hashell.deploy.remotes.machine import Machine
+from hashell.deploy.remotes.credentials import DEFAULT_KEY, read_credentials
+from hashell.deploy.remotes.machine import RemoteHost
 from hashell.deploy.remotes.settings import Settings
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -33,8 +33,8 @@ def member(name: str, files: dict[Path, bytes]) -> Files:
     return Files(name, NodeSettings(), files=files)
 
 
-def machine(settings: str = "") -> Machine:
-    return Machine("web1", "hashell-remoted", settings=Settings(settings))
+def machine(settings: str = "") -> RemoteHost:
+    return RemoteHost("web1", "hashell-remoted", settings=Settings(settings))
 
 
 NAMED = "".join(f"{name}=/{name}\n" for name in CERTIFICATES)
@@ -42,24 +42,24 @@ NAMED = "".join(f"{name}=/{name}\n" for name in CERTIFICATES)
 
 def test_a_cluster_without_a_key_gets_a_new_one_on_all_members() -> None:
     members = [member("node1", {}), member("node2", {})]
-    given = of_cluster(members)
+    given = read_credentials(members)
     assert given.new and given.lacking == members and len(given.files[DEFAULT_KEY]) == 4096
-    assert given.files != of_cluster(members).files
+    assert given.files != read_credentials(members).files
 
 
 def test_a_member_without_the_key_gets_that_of_the_others() -> None:
-    given = of_cluster([member("node1", {}), member("node2", {DEFAULT_KEY: b"k"})])
+    given = read_credentials([member("node1", {}), member("node2", {DEFAULT_KEY: b"k"})])
     assert not given.new and given.files == {DEFAULT_KEY: b"k"}
     assert [host.name for host in given.lacking] == ["node1"]
 
 
 def test_keys_that_differ_are_not_chosen_from() -> None:
     with pytest.raises(HashellError, match="authkey of node2 is another key than that of node1 .*cluster copy"):
-        of_cluster([member("node1", {DEFAULT_KEY: b"a"}), member("node2", {DEFAULT_KEY: b"b"})])
+        read_credentials([member("node1", {DEFAULT_KEY: b"a"}), member("node2", {DEFAULT_KEY: b"b"})])
 
 
 def test_a_remote_node_gets_the_key_where_its_daemon_looks() -> None:
-    given = of_cluster([member("node1", {DEFAULT_KEY: b"k"})])
+    given = read_credentials([member("node1", {DEFAULT_KEY: b"k"})])
     assert given.files_of(machine("PCMK_authkey_location=/k\n")) == {Path("/k"): b"k"}
     assert given.settings(machine(NAMED)) == Settings("")  # with certificates it would not look at its key
 
@@ -67,7 +67,7 @@ def test_a_remote_node_gets_the_key_where_its_daemon_looks() -> None:
 @pytest.mark.parametrize("settings", ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"])
 def test_certificates_go_to_whoever_has_none(settings: str) -> None:
     files = {Path(settings): NAMED.encode(), **{Path(f"/{name}"): name.encode() for name in CERTIFICATES}}
-    given = of_cluster([member("node1", files)])
+    given = read_credentials([member("node1", files)])
     assert not given.lacking and given.settings(machine()) == Settings(NAMED)
     assert set(given.files_of(machine())) == {Path(f"/{name}") for name in CERTIFICATES}
     own = machine(NAMED.replace("=/", "=/own/"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.remotes.machine import Machine, check, read
+from hashell.deploy.remotes.machine import RemoteHost, check, parse_inspection
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 
@@ -16,8 +16,8 @@ THEIRS = ["name web1", "pacemaker-remoted /usr/sbin/pacemaker-remoted"]
 LISTENS, CONNECTED = "socket 0C31 0A", "socket 0C31 01"
 
 
-def machine(*lines: str) -> Machine:
-    return read([line.split(" ") for line in lines], "")
+def machine(*lines: str) -> RemoteHost:
+    return parse_inspection([line.split(" ") for line in lines], "")
 
 
 def test_a_machine_is_read() -> None:

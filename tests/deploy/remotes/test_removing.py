@@ -43,7 +43,7 @@ def test_who_may_be_removed(
     monkeypatch: pytest.MonkeyPatch, services: list[str], fencing: str, connected: bool, fine: bool
 ) -> None:
     monkeypatch.setattr(
-        removing, "is_served", lambda address, port: connected and (address, port) == ("192.0.2.7", 3121)
+        removing, "is_port_open", lambda address, port: connected and (address, port) == ("192.0.2.7", 3121)
     )
     try:
         removing.check_absent(_Running(fencing), _NODE, services)  # type: ignore[arg-type]
@@ -56,7 +56,7 @@ def test_who_may_be_removed(
 
 def test_a_node_is_found_by_its_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     addresses = {"rack7": "192.0.2.7", "192.0.2.7": "192.0.2.7"}
-    monkeypatch.setattr(removing, "resolved", lambda name: addresses.get(name, ""))
+    monkeypatch.setattr(removing, "resolve_address", lambda name: addresses.get(name, ""))
     assert removing.find(_Running("true"), "rack7").name == "web1"  # type: ignore[arg-type]
     with pytest.raises(HashellError, match="nobody is no remote node"):
         removing.find(_Running("true"), "nobody")  # type: ignore[arg-type]

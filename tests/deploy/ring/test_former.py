@@ -45,7 +45,7 @@ ME = Machine("node3", NodeSettings(), local=True, text=ALL)
 
 @pytest.fixture(autouse=True)
 def others(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(former, "cluster_of", cluster_of)
+    monkeypatch.setattr(former, "read_cluster_conf", cluster_of)
     monkeypatch.setattr("os.geteuid", lambda: 0)
 
 
@@ -54,7 +54,7 @@ def machines(*texts: str) -> list[Host]:
 
 
 def test_it_says_so_and_how_it_comes_back() -> None:
-    found = former.removal(machines(conf("node1", "node2"), ""))
+    found = former.detect_removal(machines(conf("node1", "node2"), ""))
     assert found is not None
     assert found.text() == "node3 was removed from cluster web, which goes on without it on node1 node2"
     assert "`cluster stop`, then delete /etc/corosync/corosync.conf" in found.remedy()
@@ -67,9 +67,9 @@ def test_it_says_so_and_how_it_comes_back() -> None:
     ids=["cut off", "a member", "half removed", "another cluster"],
 )
 def test_who_is_only_cut_off_is_told_nothing(texts: tuple[str, ...]) -> None:
-    assert former.removal(machines(*texts)) is None
+    assert former.detect_removal(machines(*texts)) is None
 
 
 def test_embedded_nodes_are_not_asked() -> None:
     settings = replace(NodeSettings(), embedded=True)
-    assert former.removal([Machine("node1", settings, local=True, text=ALL)]) is None
+    assert former.detect_removal([Machine("node1", settings, local=True, text=ALL)]) is None

@@ -17,22 +17,22 @@ from hashell.deploy import geo, joining, removing
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan
 from hashell.deploy.ring import conffile, quorumdevice
-from hashell.deploy.running import Running
+from hashell.deploy.running import LocalCluster
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands import hostfiles, sbd
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 
-RUNNING = cast(Running, SimpleNamespace(node_state=lambda _: "offline"))
+RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
 HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
 OWN = HOSTS[0]
 SITES = "paris=192.0.2.10 rome=192.0.2.20"
 
 
 def conf(*numbers: int, cluster: str = "web") -> str:
-    return new_text(cluster, {f"node{number}": f"192.0.2.{number}" for number in numbers})
+    return generate_corosync_conf(cluster, {f"node{number}": f"192.0.2.{number}" for number in numbers})
 
 
 def quiet(*_: object) -> None:
@@ -57,14 +57,16 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
 
 
 WAYS: dict[str, Callable[[], Plan]] = {
-    "push": lambda: conffile.copying(OWN.conf(), OWN, HOSTS[1:]),
+    "push": lambda: conffile.plan_copy(OWN.conf(), OWN, HOSTS[1:]),
     "rename": lambda: conffile.plan_name(quiet, RUNNING, HOSTS, OWN, "shop"),
     "link": lambda: conffile.plan_links(
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
     "device": lambda: quorumdevice.plan(HOSTS, quiet),
     "remove": lambda: removing.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
-    "geo": lambda: geo.plan_site(RUNNING, HOSTS, geo.new_booth(geo.sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"),
+    "geo": lambda: geo.plan_site(
+        RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"
+    ),
 }
 
 
@@ -91,9 +93,9 @@ def test_nobody_joins_through_a_machine_that_was_removed(
     files: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     files.update(node2=conf(2, 3), node3=conf(2, 3))
-    monkeypatch.setattr(joining, "this_machine", lambda: "node4")
-    monkeypatch.setattr(joining, "carry_out", quiet)
-    found = joining.Joining(Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None)
+    monkeypatch.setattr(joining, "local_hostname", lambda: "node4")
+    monkeypatch.setattr(joining, "execute_plan", quiet)
+    found = joining.JoinTarget(Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None)
     with pytest.raises(HashellError, match="without node1"):
         joining.join(quiet, RUNNING, Options(force=True), found)
 
@@ -125,7 +127,7 @@ def test_a_removal_does_not_end_the_cluster_that_a_machine_is_in_by_now(
 ) -> None:
     files["node3"] = theirs
     lines: list[str] = []
-    monkeypatch.setattr(removing, "carry_out", lambda plan, _: lines.extend(plan.lines()))
+    monkeypatch.setattr(removing, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
     removing.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
     assert "  have the cluster forget node3" in lines
     assert ("  stop the cluster on node3" in lines) == stopped

@@ -10,7 +10,7 @@ import pytest
 
 from hashell.client.file import CibFile
 from hashell.client.source import FileSource
-from hashell.deploy.sbd.fencing import take_out_devices
+from hashell.deploy.sbd.fencing import delete_devices
 from hashell.model.query import CibQuery
 from tests.hashellcommand import Hashell
 
@@ -33,7 +33,7 @@ IPMI = "rsc_template ipmi stonith:fence_ipmilan\nprimitive f1 @ipmi params ip=19
 def test_purge(hashell: Hashell, cib_file: Path, text: str, remaining: list[str], enabled: bool) -> None:
     assert hashell("-F", "configure", stdin=f"{text}property stonith-enabled=true\ncommit\n").code == 0
     cluster, warnings = CibFile(FileSource(cib_file)), []
-    take_out_devices(warnings.append, SimpleNamespace(ask=lambda work: asyncio.run(work(cluster))))
+    delete_devices(warnings.append, SimpleNamespace(ask=lambda work: asyncio.run(work(cluster))))
     query = CibQuery(cluster.read())
     assert [each.get("id") for each in query.primitives()] == remaining
     assert query.is_enabled("stonith-enabled") is enabled

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.sbd.settings import Timeouts, chosen_devices, read_dump, start_delay, stonith_timeout
+from hashell.deploy.sbd.settings import Timeouts, parse_devices, read_dump, start_delay, stonith_timeout
 from hashell.model.diagnostics import HashellError
 
 DUMP = """\
@@ -65,5 +65,5 @@ def test_what_the_cluster_waits() -> None:
 )
 def test_devices_that_cannot_be_meant(words: list[str], message: str) -> None:
     with pytest.raises(HashellError, match=message):
-        chosen_devices(words)
-    assert chosen_devices(["/dev/a;/dev/b", "/dev/c"]) == ("/dev/a", "/dev/b", "/dev/c")
+        parse_devices(words)
+    assert parse_devices(["/dev/a;/dev/b", "/dev/c"]) == ("/dev/a", "/dev/b", "/dev/c")

@@ -10,14 +10,14 @@ from typing import cast
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.plan import carry_out
-from hashell.deploy.running import Running
+from hashell.deploy.plan import execute_plan
+from hashell.deploy.running import LocalCluster
 from hashell.deploy.sbd import applying, fencing, machine, setup
 from hashell.deploy.sbd.settings import Timeouts
 from hashell.deploy.sbd.setup import Setup
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.sbd import agreed
+from hashell.shell.commands.sbd import confirm_overwrite
 from hashell.shell.session import Session
 from tests.deploy.sbd.test_settings import DUMP
 
@@ -55,7 +55,9 @@ def session(**options: bool) -> Session:
 
 
 def look(*disks: str, **options: bool) -> tuple[Timeouts, tuple[str, ...]]:
-    found = agreed(session(**options), setup.look_at(quietly, machines(*disks), ["/dev/sdb"], Setup("", Timeouts())))
+    found = confirm_overwrite(
+        session(**options), setup.inspect_disks(quietly, machines(*disks), ["/dev/sdb"], Setup("", Timeouts()))
+    )
     return found.timeouts, found.fresh
 
 
@@ -98,7 +100,7 @@ def test_a_disk_that_other_nodes_use_keeps_its_header() -> None:
 
 def test_one_disk_under_two_names() -> None:
     with pytest.raises(HashellError, match="are the same disk"):
-        setup.look_at(quietly, machines(EMPTY), ["/dev/sdb", "/dev/disk/by-id/x"], Setup("", Timeouts()))
+        setup.inspect_disks(quietly, machines(EMPTY), ["/dev/sdb", "/dev/disk/by-id/x"], Setup("", Timeouts()))
 
 
 @pytest.mark.parametrize(
@@ -123,7 +125,7 @@ def test_a_machine_without_a_watchdog() -> None:
 
 def test_looking_changes_nothing() -> None:
     hosts = machines(EMPTY, EMPTY)
-    setup.look_at(quietly, hosts, ["/dev/sdb"], Setup("", Timeouts()))
+    setup.inspect_disks(quietly, hosts, ["/dev/sdb"], Setup("", Timeouts()))
     asked = [command for host in hosts for command in cast(Machine, host).asked]
     assert asked and not any(word in command for command in asked for word in (" create", "dd ", "mv ", "> /"))
 
@@ -138,15 +140,15 @@ def test_nobody_is_taken_for_fenced_where_sbd_did_not_come_back(
     def fail(*_: object) -> None:
         raise HashellError()
 
-    monkeypatch.setattr(fencing, "unheld", lambda _running: ["stonith-sbd"])
+    monkeypatch.setattr(fencing, "devices_without_target_role", lambda _running: ["stonith-sbd"])
     monkeypatch.setattr(fencing, "hold", lambda *_: None)
     monkeypatch.setattr(fencing, "release", lambda _running, held: done.append(held))
-    monkeypatch.setattr(applying, "_start_anew", fail)
-    monkeypatch.setattr(applying, "_take_back", lambda *_: lame)
-    monkeypatch.setattr(applying, "_race", lambda _hosts: 0)
+    monkeypatch.setattr(applying, "_restart_sbd", fail)
+    monkeypatch.setattr(applying, "_roll_back", lambda *_: lame)
+    monkeypatch.setattr(applying, "_fence_race_delay", lambda _hosts: 0)
     monkeypatch.setattr(applying, "ring_seconds", lambda _host: 7)
     told: list[object] = []
     with pytest.raises(HashellError):
         setup_ = Setup("SBD_DEVICE=/dev/sdb\n", Timeouts())
-        carry_out(applying.plan(cast(Running, None), machines(EMPTY, EMPTY), setup_), told.append)
+        execute_plan(applying.plan(cast(LocalCluster, None), machines(EMPTY, EMPTY), setup_), told.append)
     assert done == released and len(told) == len(lame)

@@ -13,8 +13,8 @@ from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.lines import logical_lines
 from hashell.grammar.render_parts import Style
 from hashell.grammar.sentences.phrases import sentence
-from hashell.grammar.sentences.reading import read
-from hashell.grammar.sentences.writing import written
+from hashell.grammar.sentences.reading import read_constraint_fields
+from hashell.grammar.sentences.writing import render_constraint
 from hashell.grammar.tree import CONSTRAINTS
 from tests.grammar.sentences.constraints import of_the_scheduler, recorded
 
@@ -33,7 +33,7 @@ def canonical(element: etree._Element) -> bytes:
 def difference(config: Configuration, style: Style, element: etree._Element) -> str:
     """How the statement differs from what `configure show` has; 'xml' where the language has no words for it."""
     shown = config.text_of(element, style, one_line=True)
-    mine = written(read(config.normalised(element)), style.referenced)
+    mine = render_constraint(read_constraint_fields(config.normalised(element)), style.referenced)
     if shown.startswith("xml "):
         return "xml"
     return "" if mine == shown else f"{mine!r} instead of {shown!r}"
@@ -70,7 +70,7 @@ def test_the_statements_are_read_as_what_they_were() -> None:
             bare = config.normalised(element)
             for comment in bare.xpath("comment()"):
                 bare.remove(comment)
-            statement = written(read(bare), style.referenced)
+            statement = render_constraint(read_constraint_fields(bare), style.referenced)
             again = config.parser.parse_line(logical_lines(statement)[0]).element
             assign(again, IdStore(), bare)
             assert canonical(again) == canonical(bare), name

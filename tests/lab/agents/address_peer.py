@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.model.operation import OperationResult
-from hashell.ra.address.keeper import AddressKeeper
+from hashell.ra.address.keeper import AddressDispatcher
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.environment import daemon_environment
 from hashell.ra.ocf import OcfClass
@@ -79,7 +79,7 @@ async def play(
         agents = CountedOcf(
             settings, daemon_environment(settings, os.environ, sys.executable), sys.executable, Path("/")
         )
-        agents.addresses = AddressKeeper(NoGuard()) if ours else None
+        agents.addresses = AddressDispatcher(NoGuard()) if ours else None
         found: list[Any] = [trouble]
         needed = []
         for number, step in enumerate(steps):

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
+from hashell.shell.commandtypes import iter_unique_levels
 from tests.lab.deploy.test_cluster_join import online, runs, shell
 from tests.lab.harness import admin, extras, shareddisk
 from tests.lab.harness.peerlab import Host, peerlab, wait_for
@@ -40,7 +40,7 @@ def dumped(host: Host, disk: str) -> str:
 def examples() -> dict[str, str]:
     return {
         command.name: command.example
-        for path, level in shown_levels(root_level())
+        for path, level in iter_unique_levels(root_level())
         for command in level.commands
         if command.needs == "disk" and path == ("sbd",)
     }

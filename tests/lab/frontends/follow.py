@@ -8,7 +8,7 @@ import json
 from hashell.client.source import find_source
 from hashell.status.board.snapshot import Snapshot
 from hashell.tui.feed import Feed
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 
 
 def _shot(shot: Snapshot) -> None:
@@ -22,4 +22,4 @@ def _state(text: str) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(Feed(watched_source(find_source()).connect, _shot, _state).run())
+    asyncio.run(Feed(target_for_source(find_source()).connect, _shot, _state).run())

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import shown_levels
+from hashell.shell.commandtypes import iter_unique_levels
 from tests.lab.harness.peerlab import Host, LabError
 
 #: The command, and the hosts on which its example is typed, in the order in which test_cluster_join does it.
@@ -34,7 +34,7 @@ def machine_examples() -> dict[str, tuple[tuple[str, ...], str]]:
     """Level and example of each command that needs a machine."""
     return {
         "/".join((*path, command.name)): (path, command.example)
-        for path, level in shown_levels(root_level())
+        for path, level in iter_unique_levels(root_level())
         for command in level.commands
         if command.needs == "machine" and not command.hidden
     }

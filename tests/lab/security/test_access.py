@@ -15,7 +15,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.wire.access.table import TABLE
-from hashell.stack.wire.access.verdicts import Who
+from hashell.stack.wire.access.verdicts import AllowedUsers
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOST_LIB, Host, wait_for
@@ -112,17 +112,19 @@ def ask(host: Host, user: str, asked: list[tuple[str, str]], *options: str) -> d
     return found
 
 
-def as_expected(user: str, who: Who, said: str) -> bool:
+def as_expected(user: str, who: AllowedUsers, said: str) -> bool:
     """Whether a request that is for `who` came to what it should for a user; others cannot even connect."""
     if user == "stranger" or said == "lost":
         return user == "stranger" and said == "lost"
     return (said in _REFUSED) == refused(user, who)
 
 
-def refused(user: str, who: Who) -> bool:
+def refused(user: str, who: AllowedUsers) -> bool:
     if user in ("root", "hacluster"):
-        return who is Who.DAEMONS
-    return who in (Who.DAEMONS, Who.CLUSTER, Who.ADMITTED) or (user == "reader" and who is Who.RULES)
+        return who is AllowedUsers.DAEMONS
+    return who in (AllowedUsers.DAEMONS, AllowedUsers.CLUSTER, AllowedUsers.ADMITTED) or (
+        user == "reader" and who is AllowedUsers.RULES
+    )
 
 
 @pytest.fixture(params=["theirs", "ours"])

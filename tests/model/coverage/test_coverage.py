@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
-from hashell.model.coverage import Obstacle, Questions, Why, coverage_of, covered
+from hashell.model.coverage import Obstacle, ObstacleReason, SchedulerInputPreparer, coverage_of, find_covered
 from hashell.model.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
@@ -28,7 +28,7 @@ IP, WEB, DB, DISK, OWN = (
     "primitive own systemd:own",
 )
 STATEFUL = "primitive s ocf:pacemaker:Stateful\nclone ms s meta promotable=true"
-DISKS = (Why.DATA, "disk")
+DISKS = (ObstacleReason.DATA, "disk")
 SITE = f"{IP}\n{WEB}\ngroup site ip web\n"
 
 
@@ -72,8 +72,8 @@ def cib(text: str, first: str = LOST, on_first: str = "", on_second: str = "") -
     ],
 )
 def test_what_is_reached_through_an_address_and_keeps_nothing_is_covered(text: str) -> None:
-    assert {id for id in covered(cib(text)) if id != "near"} >= {"ip"}
-    assert all(address == "ip" for address in covered(cib(text)).values())
+    assert {id for id in find_covered(cib(text)) if id != "near"} >= {"ip"}
+    assert all(address == "ip" for address in find_covered(cib(text)).values())
     assert not {"ip", "web"} & set(coverage_of(cib(text)).waiting)
 
 
@@ -87,30 +87,30 @@ def test_what_is_reached_through_an_address_and_keeps_nothing_is_covered(text: s
         (f"{SITE}{DISK}\norder o [ disk ] [ site ]", *DISKS),
         (f"{SITE}{DISK}\nclone disks disk\norder o disks site", *DISKS),
         (f"{SITE}{DISK}\n{OWN}\nclone disks disk\nclone owns own\norder o disks owns\norder q owns site", *DISKS),
-        (f"{SITE}{STATEFUL}\norder o ms:promote site", Why.PROMOTABLE, "s"),
-        (f"{SITE}{OWN}\norder o own site", Why.UNKNOWN, "own"),
-        (f"{IP}\nprimitive web systemd:nginx meta requires=fencing\ngroup site ip web", Why.REQUIRES, "web"),
+        (f"{SITE}{STATEFUL}\norder o ms:promote site", ObstacleReason.PROMOTABLE, "s"),
+        (f"{SITE}{OWN}\norder o own site", ObstacleReason.UNKNOWN, "own"),
+        (f"{IP}\nprimitive web systemd:nginx meta requires=fencing\ngroup site ip web", ObstacleReason.REQUIRES, "web"),
         (f"{IP}\n{DISK} meta requires=quorum\ngroup site ip disk", *DISKS),
         (f"{IP}\n{DISK} meta fencing-lease=yes\ngroup site ip disk", *DISKS),
-        (f"{IP}\n{WEB} meta fencing-lease=no\ngroup site ip web", Why.REFUSED, "web"),
-        (f"{IP}\n{WEB} meta fencing-lease=maybe\ngroup site ip web", Why.REFUSED, "web"),
-        (f"{IP}\n{WEB}\ngroup site ip web\nrsc_defaults fencing-lease=no", Why.REFUSED, "ip"),
-        (f"{IP}\n{OWN} meta fencing-lease=yes requires=fencing\ngroup site ip own", Why.REQUIRES, "own"),
-        (f"{SITE}{STATEFUL} fencing-lease=yes\norder o ms:promote site", Why.PROMOTABLE, "s"),
+        (f"{IP}\n{WEB} meta fencing-lease=no\ngroup site ip web", ObstacleReason.REFUSED, "web"),
+        (f"{IP}\n{WEB} meta fencing-lease=maybe\ngroup site ip web", ObstacleReason.REFUSED, "web"),
+        (f"{IP}\n{WEB}\ngroup site ip web\nrsc_defaults fencing-lease=no", ObstacleReason.REFUSED, "ip"),
+        (f"{IP}\n{OWN} meta fencing-lease=yes requires=fencing\ngroup site ip own", ObstacleReason.REQUIRES, "own"),
+        (f"{SITE}{STATEFUL} fencing-lease=yes\norder o ms:promote site", ObstacleReason.PROMOTABLE, "s"),
         *((f"{IP}\nprimitive disk {agent}\ngroup site ip disk\nrsc_defaults fencing-lease=yes", *DISKS)
           for agent in ("systemd:postgresql-16", "systemd:mariadb@a", "systemd:srv.mount", "VirtualDomain")),
-        (f"{IP} network_namespace=far meta fencing-lease=yes", Why.NAMESPACE, "ip"),
-        ("rsc_template t IPaddr2 params network_namespace=far\nprimitive ip @t params ip=::2", Why.NAMESPACE, "ip"),
+        (f"{IP} network_namespace=far meta fencing-lease=yes", ObstacleReason.NAMESPACE, "ip"),
+        ("rsc_template t IPaddr2 params network_namespace=far\nprimitive ip @t params ip=::2", ObstacleReason.NAMESPACE, "ip"),
         (f"rsc_template t Filesystem\nprimitive disk @t\n{IP}\ngroup site ip disk", *DISKS),
     ],
 )  # fmt: skip
-def test_a_chain_waits_as_a_whole(text: str, why: Why, blame: str) -> None:
+def test_a_chain_waits_as_a_whole(text: str, why: ObstacleReason, blame: str) -> None:
     found = coverage_of(cib(text))
     assert not found.covered and (found.waiting["ip"].why, found.waiting["ip"].id) == (why, blame)
 
 
 def test_a_service_without_an_address_waits() -> None:
-    assert coverage_of(cib(f"{WEB} meta fencing-lease=yes")).waiting["web"].why is Why.NO_ADDRESS
+    assert coverage_of(cib(f"{WEB} meta fencing-lease=yes")).waiting["web"].why is ObstacleReason.NO_ADDRESS
 
 
 @pytest.mark.parametrize(
@@ -123,15 +123,15 @@ def test_a_service_without_an_address_waits() -> None:
     ],
 )
 def test_some_clusters_have_no_use_for_a_lease(text: str) -> None:
-    assert not covered(cib(SITE + text)) and not coverage_of(cib(SITE + text)).waiting
+    assert not find_covered(cib(SITE + text)) and not coverage_of(cib(SITE + text)).waiting
 
 
 @pytest.mark.parametrize(
     ("text", "obstacle"),
     [
-        ("primitive far ocf:pacemaker:remote", Obstacle(Why.REMOTE, "far")),
-        ("primitive vm VirtualDomain meta remote-node=guest", Obstacle(Why.REMOTE, "guest")),
-        ("primitive fabric stonith:fence_scsi meta provides=unfencing", Obstacle(Why.UNFENCING, "fabric")),
+        ("primitive far ocf:pacemaker:remote", Obstacle(ObstacleReason.REMOTE, "far")),
+        ("primitive vm VirtualDomain meta remote-node=guest", Obstacle(ObstacleReason.REMOTE, "guest")),
+        ("primitive fabric stonith:fence_scsi meta provides=unfencing", Obstacle(ObstacleReason.UNFENCING, "fabric")),
     ],
 )
 def test_in_some_clusters_everything_waits(text: str, obstacle: Obstacle) -> None:
@@ -142,7 +142,7 @@ def test_in_some_clusters_everything_waits(text: str, obstacle: Obstacle) -> Non
 def said(root: etree._Element, silent: Collection[int]) -> dict[str, bool]:
     """Whether the policy engine has each resource wait for the fencing, when the question says who is silent."""
     question = deepcopy(root)
-    Questions().ease(question, silent)
+    SchedulerInputPreparer().ease(question, silent)
     model = new_working_set(question, now=from_epoch(1_795_431_600, 0))
     unpack_cluster(model)
     found = [each for top in model.resources for each in (top, *top.children)]
@@ -173,7 +173,7 @@ def test_what_an_address_waits_for_does_not_wait_itself() -> None:
 
 
 def test_what_was_read_of_a_configuration_holds_until_it_changes() -> None:
-    root, questions = cib(SITE), Questions()
+    root, questions = cib(SITE), SchedulerInputPreparer()
     root.attrib.update({"admin_epoch": "0", "epoch": "7"})
     assert questions.ease(deepcopy(root), {1})
     for resource in root.findall("configuration/resources/*"):
@@ -188,7 +188,7 @@ def test_defaults_are_the_users_word_too(defaults: str) -> None:
     shared = "primitive other Dummy meta $id=shared requires=fencing\n" if "ref" in defaults else ""
     root = cib(f"{SITE}{shared}rsc_defaults {defaults}")
     before = etree.tostring(root.find("configuration/resources"))
-    Questions().ease(root, {1})
+    SchedulerInputPreparer().ease(root, {1})
     assert etree.tostring(root.find("configuration/resources")) == before
 
 
@@ -206,42 +206,44 @@ def test_defaults_are_the_users_word_too(defaults: str) -> None:
 def test_the_question_is_as_ever_unless_every_unclean_node_is_silent(
     first: str, on_first: str, on_second: str, silent: set[int]
 ) -> None:
-    assert not Questions().ease(cib(SITE, first, on_first, on_second), silent)
+    assert not SchedulerInputPreparer().ease(cib(SITE, first, on_first, on_second), silent)
 
 
 def test_without_quorum_nothing_is_eased() -> None:
     root = cib(SITE)
     root.set("have-quorum", "false")
-    assert not Questions().ease(root, {1})
+    assert not SchedulerInputPreparer().ease(root, {1})
 
 
 def test_what_was_taken_over_is_not_where_it_was_lost() -> None:
     both = history("ip") + history("disk")
     root = cib(f"{SITE}{DISK}", LOST, both + history("web"), both)
-    (history_of_ip,) = Questions().taken_over(root)
+    (history_of_ip,) = SchedulerInputPreparer().taken_over(root)
     assert history_of_ip is root.find("status/node_state[@id='1']//lrm_resource[@id='ip']")
 
 
 def test_also_while_the_lost_node_comes_up_again_and_has_no_controller_yet() -> None:
     coming = LOST.replace('in_ccm="0"', 'in_ccm="1700000009"')
-    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), (), [1]) == [("1", "ip")]
-    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), ()) == [], "it has never left"
+    assert SchedulerInputPreparer().prepare(cib(SITE, coming, history("ip"), history("ip")), (), [1]) == [("1", "ip")]
+    assert SchedulerInputPreparer().prepare(cib(SITE, coming, history("ip"), history("ip")), ()) == [], (
+        "it has never left"
+    )
 
 
 def test_what_still_starts_elsewhere_was_taken_over() -> None:
     root = cib(SITE, LOST, history("ip") + history("web"), history("ip", "start", 193, -1))
-    assert [each.get("id") for each in Questions().taken_over(root)] == ["ip"]
+    assert [each.get("id") for each in SchedulerInputPreparer().taken_over(root)] == ["ip"]
 
 
 def test_what_an_heir_was_starting_when_it_was_lost_too_does_not_run_twice() -> None:
     root = cib(SITE, LOST, history("ip", "start", 193, -1), history("ip"))
-    assert Questions().prepare(root, ()) == [("1", "ip")]
+    assert SchedulerInputPreparer().prepare(root, ()) == [("1", "ip")]
     assert root.xpath("//node_state[@id='1']//*[@operation='stop' and @op-status='0' and @rc-code='0']")
 
 
 def test_without_fencing_the_question_needs_no_help() -> None:
     root = cib(f"{SITE}property stonith-enabled=false", LOST, history("ip"), history("ip"))
-    assert not Questions().taken_over(root)
+    assert not SchedulerInputPreparer().taken_over(root)
 
 
 @pytest.mark.parametrize(
@@ -255,4 +257,4 @@ def test_without_fencing_the_question_needs_no_help() -> None:
     ],
 )
 def test_what_runs_once_is_left_in_the_question(first: str, on_first: str, on_second: str) -> None:
-    assert not Questions().taken_over(cib(SITE, first, on_first, on_second))
+    assert not SchedulerInputPreparer().taken_over(cib(SITE, first, on_first, on_second))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.stack.crmd.transition.graph import unpack
 from hashell.status.why.explain import explain_resource
 from tests.simulation.policy import decide
@@ -28,7 +28,7 @@ def resting_on_n1(inner: str, most: int, constraints: str, on_n1: str) -> etree.
 def changes(question: etree._Element, *, prepared: bool = True) -> set[str]:
     """What is to be done with r and x."""
     if prepared:
-        Questions().prepare(question, ())
+        SchedulerInputPreparer().prepare(question, ())
     actions = unpack(decide(question, 1)).actions.values()
     return {f"{a.task} {a.resource_id} {a.node}" for a in actions if a.is_change and a.resource_id != "s"}
 

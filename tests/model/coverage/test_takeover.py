@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage.takeover import movable, taken_from
+from hashell.model.coverage.takeover import find_early_failover_candidates, find_failed_over
 
 IP = '<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"/>'
 OFF = '<crm_config><nvpair name="fencing-lease" value="no"/></crm_config>'
@@ -35,22 +35,22 @@ def cib(resources: str, *running: str) -> etree._Element:
     ],
 )
 def test_what_runs_once_and_is_not_known_to_keep_data(resources: str, expected: list[str]) -> None:
-    assert list(movable(cib(resources))) == expected
+    assert list(find_early_failover_candidates(cib(resources))) == expected
 
 
 def test_only_what_runs_on_another_node_was_taken() -> None:
     root = cib(IP, "ip", "other")
-    assert taken_from(root, 1) == [] and taken_from(root, 2) == ["ip"]
+    assert find_failed_over(root, 1) == [] and find_failed_over(root, 2) == ["ip"]
 
 
 def test_what_still_starts_on_another_node_was_taken() -> None:
     root = cib(IP, "ip", "other")
     next(root.iter("lrm_rsc_op")).attrib.update({"rc-code": "193", "op-status": "-1"})
-    assert taken_from(root, 2) == ["ip"]
+    assert find_failed_over(root, 2) == ["ip"]
 
 
 def test_what_a_lost_node_ran_was_taken_by_nobody() -> None:
     """This node may be the one that took it over."""
     root = cib(IP, "ip", "ip")
     root[1][0].set("in_ccm", "false")
-    assert taken_from(root, 2) == []
+    assert find_failed_over(root, 2) == []

@@ -10,7 +10,7 @@ from hashell.model.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import AgentTraits, is_failure, node_history, record, was_active
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 
 KEY = "4:5:0:fdf62400-faff-4935-bc70-b7fc010cbff8"
 DONE, FAILED = (OperationResult(rc, ExecStatus.DONE) for rc in (0, 1))
@@ -78,7 +78,7 @@ def test_nothing_of_an_older_record_stays_in_a_new_one() -> None:
         )
         state = node_history("1", "n1", origin, history)
         request = CibRequest("cib_modify", "status", CallOption.CAN_CREATE, state)
-        cib = perform(cib, request, Surroundings()).document
+        cib = perform(cib, request, RequestContext()).document
     last = next(entry for entry in cib.iter("lrm_rsc_op") if entry.get("id") == "r_last_0")
     assert (last.get("rc-code"), last.get("exit-reason"), last.get("crm-debug-origin")) == ("0", "", origin)
 

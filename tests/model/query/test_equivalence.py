@@ -10,12 +10,12 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencedevices import fencing_of_nodes
-from hashell.deploy.remotes.fencing import of_node
+from hashell.deploy.remotes.fencing import check_coverage
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodetraces import only_about
+from hashell.grammar.edit.nodetraces import find_exclusive_references
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.sequence import Sequences
-from hashell.model.coverage.takeover import movable
+from hashell.model.coverage.takeover import find_early_failover_candidates
 from hashell.shell.session import Session
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.started import as_if_started
@@ -37,9 +37,9 @@ def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> 
         "checks": sorted(each.text() for each in found if not each.text().startswith(ADDED)),
         "health": health,
         "plans": [plan_of(lost), plan_of(lost, silent=[1])],
-        "lease": [coverage_of(cib), list(movable(cib)), Sequences.of(cib), takeovers(cib)],
-        "fencing": [fencing_of_nodes(cib), of_node(Cib(cib), "node2")],
-        "removed with node3": only_about(Cib(cib), "node3"),
+        "lease": [coverage_of(cib), list(find_early_failover_candidates(cib)), Sequences.of(cib), takeovers(cib)],
+        "fencing": [fencing_of_nodes(cib), check_coverage(Cib(cib), "node2")],
+        "removed with node3": find_exclusive_references(Cib(cib), "node3"),
     }
 
 

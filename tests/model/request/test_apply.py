@@ -10,7 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.document import CallOption, Rc, empty_cib, expand_score, find_section, rc_text
-from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, perform, perform_query
+from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext, perform, perform_query
 from hashell.model.version import CibVersion, compare_feature_sets, feature_set_compatible
 from hashell.model.xmltext import compact, parse
 from tests.model.peertools import missing_tools, run_tool
@@ -31,7 +31,7 @@ Opt = CallOption
 
 def run(op: str, section: str | None = None, data: str | None = None, options: int = 0, **extra) -> CibOutcome:
     request = CibRequest(op, section, CallOption(options), parse(data) if data else None, **extra)
-    return perform(parse(BASE), request, Surroundings(now_text="Mon Nov 23 11:22:45 2026"))
+    return perform(parse(BASE), request, RequestContext(now_text="Mon Nov 23 11:22:45 2026"))
 
 
 def version(outcome: CibOutcome) -> str:
@@ -68,7 +68,7 @@ def test_no_mtime_leaves_no_signature():
 )
 def test_a_modification_adds_the_comments_that_are_new(there: str, brought: str, left: list[str]) -> None:
     cib = parse(BASE.replace("<nodes/>", f"<nodes>{there}</nodes>"))
-    outcome = perform(cib, CibRequest("cib_modify", "nodes", data=parse(f"<nodes>{brought}</nodes>")), Surroundings())
+    outcome = perform(cib, CibRequest("cib_modify", "nodes", data=parse(f"<nodes>{brought}</nodes>")), RequestContext())
     assert [comment.text for comment in outcome.document.iter(etree.Comment)] == left
 
 
@@ -95,7 +95,7 @@ def test_counters(op, section, data, options, expected):
 def test_an_unchanged_document_is_the_same_object():
     cib = parse(BASE)
     request = CibRequest("cib_modify", "resources", data=parse('<primitive id="b" type="Dummy"/>'))
-    outcome = perform(cib, request, Surroundings())
+    outcome = perform(cib, request, RequestContext())
     assert outcome.document is cib and outcome.patch is None
 
 
@@ -171,13 +171,13 @@ def test_transactions_count_each_part_and_the_whole():
 
 def test_upgrade_goes_to_the_highest_schema_or_the_limit():
     old = parse(BASE.replace("pacemaker-4.0", "pacemaker-3.2"))
-    outcome = perform(old, CibRequest("cib_upgrade"), Surroundings())
+    outcome = perform(old, CibRequest("cib_upgrade"), RequestContext())
     assert outcome.rc == 0 and outcome.document.get("validate-with") == "pacemaker-4.0"
     assert CibVersion.of(outcome.document).admin_epoch == 1
-    limited = perform(old, CibRequest("cib_upgrade", schema_max="pacemaker-3.9"), Surroundings())
+    limited = perform(old, CibRequest("cib_upgrade", schema_max="pacemaker-3.9"), RequestContext())
     assert limited.document.get("validate-with") == "pacemaker-3.9"
     ancient = parse(BASE.replace("pacemaker-4.0", "pacemaker-1.2"))
-    assert perform(ancient, CibRequest("cib_upgrade"), Surroundings()).rc == Rc.TRANSFORM_FAILED
+    assert perform(ancient, CibRequest("cib_upgrade"), RequestContext()).rc == Rc.TRANSFORM_FAILED
 
 
 @pytest.mark.parametrize(
@@ -223,7 +223,7 @@ def test_score_updates(name, old, value, expected):
     ],
 )
 def test_queries(section, options, expected):
-    outcome = perform_query(parse(BASE), CibRequest("cib_query", section, CallOption(options)), Surroundings())
+    outcome = perform_query(parse(BASE), CibRequest("cib_query", section, CallOption(options)), RequestContext())
     assert (outcome.rc, compact(outcome.output) if outcome.output is not None else None) == (
         (Rc.OK, expected) if expected else (Rc.ENXIO, None)
     )
@@ -298,7 +298,7 @@ def test_the_peer_does_the_same_to_a_file(tmp_path):
         arguments, request = _random_call(random.Random(seed))
         file.write_text(BASE)
         said = run_tool(tmp_path, "sh", "-c", 'CIB_file=/w/cib.xml cibadmin "$@"', "-", *arguments)
-        outcome = perform(parse(BASE), request, Surroundings())
+        outcome = perform(parse(BASE), request, RequestContext())
         theirs = re.sub(r' (cib-last-written|update-[a-z]+)="[^"]*"', "", compact(parse(file.read_text())))
         ours = re.sub(r' (cib-last-written|update-[a-z]+)="[^"]*"', "", compact(outcome.document))
         assert ours == theirs, f"seed {seed}: {arguments}"

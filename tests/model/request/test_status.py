@@ -8,11 +8,11 @@ from dataclasses import replace
 import pytest
 
 from hashell.model.document import CallOption, copy_tree
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.request.status import perform_in_status
 from hashell.model.xmltext import compact, parse
 
-AROUND = Surroundings(now_text="now")
+AROUND = RequestContext(now_text="now")
 
 
 def start() -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.ids import is_id, sanitize_id, sanitize_nvpair_id
-from hashell.model.schema import is_valid, problems, schema_names, schema_rank, upgrade_target
+from hashell.model.schema import find_cib_problems, is_valid, schema_names, schema_rank, upgrade_target
 from hashell.model.xmltext import parse
 from tests.conformance.scheduler_runner import cases_dir
 
@@ -47,7 +47,7 @@ GOOD = '<primitive id="a" class="ocf" provider="p" type="D"/>'
     ],
 )
 def test_each_fault_is_named_with_a_remedy(text, code):
-    found = problems(parse(text))
+    found = find_cib_problems(parse(text))
     assert [p.code for p in found] == [code]
     assert found[0].text() and found[0].remedy() and found[0].as_json()["code"] == code
     assert is_valid(parse(text)) is (code == "H307")
@@ -55,7 +55,7 @@ def test_each_fault_is_named_with_a_remedy(text, code):
 
 def test_faults_tell_their_line():
     text = cib(GOOD + "\n" + GOOD)
-    assert "2: error: the id 'a'" in str(problems(parse(text))[0])
+    assert "2: error: the id 'a'" in str(find_cib_problems(parse(text))[0])
 
 
 def test_free_ids_may_repeat():
@@ -65,7 +65,7 @@ def test_free_ids_may_repeat():
     )
     text = cib(GOOD, '<rsc_order id="o" first="a" then="a"/>', more)
     text = text.replace("<nodes/>", '<nodes><node id="1" uname="a"/></nodes>')
-    assert problems(parse(text)) == []
+    assert find_cib_problems(parse(text)) == []
 
 
 @pytest.mark.scheduler_cases

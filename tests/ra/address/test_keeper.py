@@ -11,9 +11,9 @@ import pytest
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.address.guard import NotCovered
-from hashell.ra.address.keeper import AddressKeeper
+from hashell.ra.address.keeper import AddressDispatcher
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.stack.crmd.connections.executor import dated
+from hashell.stack.crmd.connections.executor import add_start_timestamp
 from hashell.stack.crmd.effects import ExecuteOperation
 
 
@@ -46,7 +46,7 @@ class Bench:
     def __init__(self, guard: Guard, rc: int = 0) -> None:
         self.guard = guard
         self._result = OperationResult(rc, ExecStatus.DONE)
-        self._keeper = AddressKeeper(guard)
+        self._keeper = AddressDispatcher(guard)
 
     async def agent(self, job: AgentJob) -> OperationResult:
         self.guard.heard.append(job.action)
@@ -84,7 +84,9 @@ async def test_covered_before_the_start_and_uncovered_after_the_stop(
 async def test_the_guard_hears_when_a_start_was_ordered() -> None:
     bench = Bench(Guard())
     order = ExecuteOperation(1, Operation("r", "start", parameters={"ip": "10.9.9.70", "nic": "eth0"}))
-    started, stopped = (dated(each, 7) for each in (order, replace(order, operation=Operation("r", "stop"))))
+    started, stopped = (
+        add_start_timestamp(each, 7) for each in (order, replace(order, operation=Operation("r", "stop")))
+    )
     assert isinstance(started, ExecuteOperation) and isinstance(stopped, ExecuteOperation)
     await bench.run("IPaddr2", "start", **started.operation.parameters)
     assert bench.guard.heard[0] == "cover 10.9.9.70 eth0 7" and not stopped.operation.parameters

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from hashell.ra.address.netlink import Netlink, placed
+from hashell.ra.address.netlink import Netlink, parse_address
 
 
 def address(family: int, value: bytes) -> bytes:
@@ -23,7 +23,7 @@ def test_addresses_of_other_families_are_left_out() -> None:
         address(mctp, b"\x08"),
         address(socket.AF_INET6, bytes(15) + b"\1"),
     ]
-    assert [str(one.address) for one in map(placed, told) if one] == ["10.0.0.7", "::1"]
+    assert [str(one.address) for one in map(parse_address, told) if one] == ["10.0.0.7", "::1"]
 
 
 @pytest.mark.parametrize("broken", [1, 10])

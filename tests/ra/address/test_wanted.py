@@ -7,7 +7,7 @@ from ipaddress import ip_address
 import pytest
 
 from hashell.ra.address.netlink import NO_DAD, NO_PREFIX_ROUTE
-from hashell.ra.address.wanted import Wanted, read
+from hashell.ra.address.wanted import AddressRequest, parse_request
 
 V4, V6 = ip_address("10.9.9.70"), ip_address("2001:db8::70")
 
@@ -19,17 +19,20 @@ def words(text: str) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("text", "wanted"),
     [
-        ("ip=10.9.9.70", Wanted(V4)),
-        ("ip=10.9.9.70 nic= cidr_netmask= CRM_meta_timeout=20000 crm_feature_set=3.20.0", Wanted(V4)),
-        ("ip=10.9.9.70 nic=eth0 cidr_netmask=24 iflabel=web", Wanted(V4, 24, "eth0", "web")),
-        ("ip=10.9.9.70 cidr_netmask=255.255.252.0", Wanted(V4, 22)),
-        ("ip=10.9.9.70 noprefixroute=yes nodad=yes", Wanted(V4, flags=NO_PREFIX_ROUTE)),
-        ("ip=2001:db8:0::70", Wanted(V6, source_label=99)),
-        ("ip=2001:db8::70 nodad=1 preferred_lft=0 lvs_ipv6_addrlabel=no", Wanted(V6, flags=NO_DAD, preferred=0)),
+        ("ip=10.9.9.70", AddressRequest(V4)),
+        ("ip=10.9.9.70 nic= cidr_netmask= CRM_meta_timeout=20000 crm_feature_set=3.20.0", AddressRequest(V4)),
+        ("ip=10.9.9.70 nic=eth0 cidr_netmask=24 iflabel=web", AddressRequest(V4, 24, "eth0", "web")),
+        ("ip=10.9.9.70 cidr_netmask=255.255.252.0", AddressRequest(V4, 22)),
+        ("ip=10.9.9.70 noprefixroute=yes nodad=yes", AddressRequest(V4, flags=NO_PREFIX_ROUTE)),
+        ("ip=2001:db8:0::70", AddressRequest(V6, source_label=99)),
+        (
+            "ip=2001:db8::70 nodad=1 preferred_lft=0 lvs_ipv6_addrlabel=no",
+            AddressRequest(V6, flags=NO_DAD, preferred=0),
+        ),
     ],
 )
-def test_read(text: str, wanted: Wanted) -> None:
-    assert read(words(text)) == wanted
+def test_read(text: str, wanted: AddressRequest) -> None:
+    assert parse_request(words(text)) == wanted
 
 
 @pytest.mark.parametrize(
@@ -57,4 +60,4 @@ def test_read(text: str, wanted: Wanted) -> None:
     ],
 )
 def test_whatever_is_not_fully_known_is_left_to_the_agent(text: str) -> None:
-    assert read(words(text)) is None
+    assert parse_request(words(text)) is None

@@ -55,7 +55,7 @@ class AttributeManager(Process):
 
     def _begin(self, found: etree._Element | None) -> None:
         if self._resumes and found is not None:
-            resuming.take_over(self.core.table, self.core.node, self.core.node_id, found)
+            resuming.recover_values(self.core.table, self.core.node, self.core.node_id, found)
         self.link.join()
         self.ready = True
         self.perform(self.core.start(self.now()))

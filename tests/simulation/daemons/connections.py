@@ -213,8 +213,8 @@ class LeaseLink:
     def want(self, wanted: bool, alone: bool) -> None:
         self._ask(lambda ring: ring.want_lease(wanted, alone))
 
-    def fall_silent(self) -> None:
-        self._ask(lambda ring: ring.fall_silent())
+    def block_virtual_ips(self) -> None:
+        self._ask(lambda ring: ring.block_virtual_ips())
 
     def again(self) -> None:
         self._ask(self._answer)
@@ -222,7 +222,7 @@ class LeaseLink:
     def _ask(self, question: Callable[[RingProcess], None]) -> None:
         ring = self._controller.node.processes.get(RingProcess.name)
         if isinstance(ring, RingProcess) and ring.ready:
-            ring.hear(self._controller.number, lambda: question(ring))
+            ring.update_members(self._controller.number, lambda: question(ring))
 
     def _answer(self, ring: RingProcess) -> None:
         controller, (state, silent) = self._controller, ring.leases()
@@ -231,7 +231,7 @@ class LeaseLink:
         def tell() -> None:
             controller.perform(controller.core.lease(state, silent & self._lost, controller.now()))
 
-        controller.hear(ring.number, tell)
+        controller.update_members(ring.number, tell)
 
 
 class SchedulerLink:

@@ -12,9 +12,9 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.connections.executor import dated
+from hashell.stack.crmd.connections.executor import add_start_timestamp
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.pulse import Pulse
+from hashell.stack.crmd.pulse import PauseDetector
 from hashell.stack.effects import AskCib, Effect, FetchMetadata
 from hashell.stack.supervisor.core import Phase
 from hashell.stack.wire.cib import messages as cib_messages
@@ -67,7 +67,7 @@ class ControllerProcess(Process):
             ),
             fx.RequestFencing: self.fencer.fence,
             fx.WantLease: lambda asked: self.leases.want(asked.wanted, asked.alone),
-            fx.FallSilent: lambda _asked: self.leases.fall_silent(),
+            fx.BlockVirtualIps: lambda _asked: self.leases.block_virtual_ips(),
             fx.OpenIpc: nothing,
         }
         self._leaves = self.node.supervisor.phase is Phase.STOPPING and self.node.supervisor.abandoned
@@ -123,7 +123,7 @@ class ControllerProcess(Process):
 
     def freeze(self, seconds: float) -> None:
         """The controller notices its own pause before anything else, whatever wakes the process first."""
-        pulse = Pulse(0.0)
+        pulse = PauseDetector(0.0)
         pulse.follow(self.world.token_ms / 1000)
         last = self.node.monotonic // pulse.period * pulse.period
         pulse.beat(last)
@@ -201,7 +201,7 @@ class ControllerProcess(Process):
             return self.core.operation_refused(asked.token, rc, "refused", self.now()) if rc < 0 else []
 
         self._executor_calls.append(answered)
-        operation = dated(asked, self.node.nanoseconds).operation
+        operation = add_start_timestamp(asked, self.node.nanoseconds).operation
         self._executor.send(lrmd_messages.exec_request(operation, lrmd_messages.NOTIFY_CHANGES_ONLY))
 
     def _cancel(self, asked: fx.CancelOperation) -> None:

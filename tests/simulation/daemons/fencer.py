@@ -13,8 +13,8 @@ from hashell.stack.stonithd import marks
 from hashell.stack.stonithd.cibdevices import concerns_fencing
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.moment import Moment
-from hashell.stack.stonithd.selffencing import AGENT, KeepTold
+from hashell.stack.stonithd.moment import InputContext
+from hashell.stack.stonithd.selffencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.peers.cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
@@ -47,15 +47,20 @@ class FencerProcess(Process):
             self._ring_changed,
         )
         # Monitors are over before anybody would want them killed.
-        self.actions |= {RunAgent: self._run, KillRun: lambda _: None, FetchMetadata: self._fetch, KeepTold: self._keep}
+        self.actions |= {
+            RunAgent: self._run,
+            KillRun: lambda _: None,
+            FetchMetadata: self._fetch,
+            SaveWatchdogTimeouts: self._keep,
+        }
         self.link.follow_quorum()
         self.link.join()
         self.ready = True
         self._follow_cib()
 
-    def now(self) -> Moment:
+    def now(self) -> InputContext:
         world, node = self.world, self.node
-        return Moment(node.monotonic, node.epoch, f"{node.id}-{world.number()}", world.random.getrandbits(30))
+        return InputContext(node.monotonic, node.epoch, f"{node.id}-{world.number()}", world.random.getrandbits(30))
 
     def opened(self, client: Connection) -> None:
         self.perform(self.core.client_opened(client.id, client.client.number))
@@ -64,7 +69,7 @@ class FencerProcess(Process):
         if self.node.ring_is_up:
             totem = self.world.net.node(self.node.id).timing
             self.core.set_timing(RingTiming(totem.token, totem.consensus, totem.hold), self.now())
-        self.perform(self.core.hear_ring([self.link.peers.name_of(n) for n in members], quorate=quorate))
+        self.perform(self.core.set_membership([self.link.peers.name_of(n) for n in members], quorate=quorate))
 
     def _peers(self, change: GroupChange) -> None:
         for peer in change.members:
@@ -91,7 +96,7 @@ class FencerProcess(Process):
         """Once for all changes that come together."""
         if not self._configuring:
             self._configuring = True
-            self.hear("configuration", self._read)
+            self.update_members("configuration", self._read)
 
     def _read(self) -> None:
         self._configuring = False
@@ -100,7 +105,7 @@ class FencerProcess(Process):
             found = self.world.configurations.read(manager.core, self.node.name, self.node.epoch)
             self.perform(self.core.configure(found, self.node.monotonic))
 
-    def _keep(self, asked: KeepTold) -> None:
+    def _keep(self, asked: SaveWatchdogTimeouts) -> None:
         self.node.machine.watchdogs = asked.told
 
     # -- agents ----------------------------------------------------------------------------------------------
@@ -116,4 +121,4 @@ class FencerProcess(Process):
         self.world.power.run(self.node, asked.job, ended)
 
     def _fetch(self, asked: FetchMetadata) -> None:
-        self.hear("agents", lambda: self.perform(self.core.metadata(asked.agent, _METADATA, self.now())))
+        self.update_members("agents", lambda: self.perform(self.core.metadata(asked.agent, _METADATA, self.now())))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.core import Lease
-from hashell.stack.lease.muteness import Muteness
+from hashell.stack.lease.muteness import BlockedAddresses
 from hashell.stack.membership.terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
@@ -30,10 +30,10 @@ class RingProcess(Process):
         net.start(node.id)
         ring = net.node(node.id)
         totem = ring.config.totem
-        lease = Lease(node.id, totem.members, compute_report_delay(totem.brisk().bridge), closed=closed)
+        lease = Lease(node.id, totem.members, compute_report_delay(totem.with_lease_timing().bridge), closed=closed)
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
         self._told: tuple[str, frozenset[int]] = ("", frozenset())
-        self._muteness = Muteness()
+        self._muteness = BlockedAddresses()
         self._timing: TotemConfig | None = None
         self.ready = True
         self._tick()
@@ -66,7 +66,7 @@ class RingProcess(Process):
         self.world.net.crash(self.node.id)
         for process in list(self.node.processes.values()):
             if process.on_ring:
-                process.hear("ring", lambda process=process: process.end(_DISCONNECTED))  # type: ignore[misc]
+                process.update_members("ring", lambda process=process: process.end(_DISCONNECTED))  # type: ignore[misc]
         super().end(code)
 
     # -- the lease -------------------------------------------------------------------------------------------
@@ -75,7 +75,7 @@ class RingProcess(Process):
         """The controller says whether the cluster has a use for leases, and whether it goes on without quorum."""
         self._lease.wanted, self._lease.alone = wanted, alone
 
-    def fall_silent(self) -> None:
+    def block_virtual_ips(self) -> None:
         """The controller has heard that its own node was fenced."""
         if self._lease.wanted:
             self.node.machine.filter.left_out()
@@ -118,7 +118,7 @@ class RingProcess(Process):
         lease.nodes = tuple(sorted(ring.config.totem.members))
         if self._timing is not ring.timing:
             self._timing = ring.timing
-            lease.silence = compute_report_delay(self._timing.brisk().bridge)
+            lease.silence = compute_report_delay(self._timing.with_lease_timing().bridge)
         self._lease.tick(self.world.net.now)
         self._publish()
         self.node.after(_TICK, lambda: self.take(self._tick))

@@ -43,7 +43,12 @@ FAULTS = (
         "plain_loss",
     ),
     Fault(
-        "wish-to-stop-unheard", f"{_CRMD}.messages", "Router._wants_to_stop", "self.ctx.is_dc", "False", "orderly_stop"
+        "wish-to-stop-unheard",
+        f"{_CRMD}.messages",
+        "Router._handle_shutdown_request",
+        "self.ctx.is_dc",
+        "False",
+        "orderly_stop",
     ),
     Fault(
         "loss-of-quorum-ignored",
@@ -61,7 +66,14 @@ FAULTS = (
         '("join", *known)',
         "plain_loss",
     ),
-    Fault("dc-loss-not-noticed", f"{_CRMD}.election", "Membership._activity", "if was_dc:", "if False:", "plain_loss"),
+    Fault(
+        "dc-loss-not-noticed",
+        f"{_CRMD}.election",
+        "Membership._handle_active_changes",
+        "if was_dc:",
+        "if False:",
+        "plain_loss",
+    ),
     Fault(
         "decides-without-quorum",
         f"{_CRMD}.scheduler.invoke",
@@ -96,7 +108,7 @@ FAULTS = (
     Fault(
         "starts-while-stopping",
         f"{_CRMD}.executor.operations",
-        "NodeExecutor._too_late",
+        "NodeExecutor._is_barred_by_shutdown",
         "self.ctx.shutting_down",
         "False",
         "stop_at_a_start",
@@ -104,7 +116,7 @@ FAULTS = (
     Fault(
         "absence-not-considered",
         f"{_CRMD}.failover.lease_recovery",
-        "LeaseRecovery.returned",
+        "LeaseRecovery.await_lease_state",
         "self.ctx.leases and",
         "False and",
         "moving_cut",
@@ -112,7 +124,7 @@ FAULTS = (
     Fault(
         "failures-do-not-abort",
         f"{_CRMD}.transition.events",
-        "Results._matched",
+        "Results._handle_action_result",
         "!= key.target_rc and not ignored",
         "== 999",
         "failing_start",
@@ -128,8 +140,8 @@ FAULTS = (
     Fault(
         "changed-configuration-ignored",
         f"{_CRMD}.transition.aborts",
-        "_of_change",
-        'yield Reason("Configuration change")',
+        "_analyze_change",
+        'yield AbortReason("Configuration change")',
         "return",
         "failing_stop",
     ),
@@ -174,7 +186,14 @@ FAULTS = (
         "loss_at_a_start",
     ),
     # The fencer
-    Fault("failed-fencing-is-good", f"{_FENCER}.owner", "executed", "if outcome.ok:", "if True:", "refusing_device"),
+    Fault(
+        "failed-fencing-is-good",
+        f"{_FENCER}.owner",
+        "handle_action_result",
+        "if outcome.ok:",
+        "if True:",
+        "refusing_device",
+    ),
     Fault(
         "twins-not-answered",
         f"{_FENCER}.operations",
@@ -186,16 +205,16 @@ FAULTS = (
     Fault(
         "fencing-repeated",
         f"{_FENCER}.needless",
-        "Needless.outcome",
-        "return ALREADY if in_time",
+        "RedundancyTracker.outcome",
+        "return ALREADY_FENCED if in_time",
         "return None if in_time",
         "fencing_by_a_user",
     ),
     Fault(
         "fenced-though-back",
         f"{_FENCER}.needless",
-        "Needless.outcome",
-        "return BACK",
+        "RedundancyTracker.outcome",
+        "return TARGET_REJOINED",
         "return None",
         "return_before_the_next_try",
     ),
@@ -203,7 +222,7 @@ FAULTS = (
         "any-twin-will-do",
         f"{_FENCER}.core",
         "Fencer._fence",
-        "self._answers_too(twin, op)",
+        "self._can_merge(twin, op)",
         "True",
         "loss_before_the_answer",
     ),
@@ -218,7 +237,7 @@ FAULTS = (
     Fault(
         "late-loss-is-fenced",
         f"{_FENCER}.owner",
-        "lost_by",
+        "covers_current_loss",
         "and drive.life == ring.life(drive.op)",
         "",
         "loss_before_the_answer",
@@ -284,7 +303,14 @@ FAULTS = (
         "if name in self.voted) < 5",
         "plain_loss",
     ),
-    Fault("everybody-wins", _ELECTION, "Election._compare", "return our_age > their_age", "return True", "blackout"),
+    Fault(
+        "everybody-wins",
+        _ELECTION,
+        "Election._beats_candidate",
+        "return our_age > their_age",
+        "return True",
+        "blackout",
+    ),
     Fault("two-writers", _ATTRD, "AttrdCore._note_writer", "if self._is_writer():", "if False:", "moving_cut"),
     Fault("values-of-the-lost", _ATTRD, "AttrdCore._peer_lost", "self._drop_host(name)", "pass", "plain_loss"),
     Fault(

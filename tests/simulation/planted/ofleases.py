@@ -27,7 +27,13 @@ FAULTS = (
     ),
     Fault("minority-calls-silent", _CORE, "Lease.installed", "steady = self.majority(together)", "steady = True"),
     Fault("half-is-enough-for-a-lease", _CORE, "Lease.majority", "> len(known)", ">= len(known)"),
-    Fault("longest-lease-counts", _CORE, "Lease.length", "min([*believed, wish]", "2 * max([*believed, wish]"),
+    Fault(
+        "longest-lease-counts",
+        _CORE,
+        "Lease.length",
+        "min([*believed, desired_length]",
+        "2 * max([*believed, desired_length]",
+    ),
     Fault(
         "filter-not-in-force",
         _CORE,
@@ -48,7 +54,7 @@ FAULTS = (
     Fault(
         "silence-not-withdrawn",
         _TERMS,
-        "RingLease._publish_silent",
+        "RingLease._publish_expired",
         "set(self._silent).difference(silent)",
         "()",
         "moving_cut",
@@ -56,7 +62,7 @@ FAULTS = (
     Fault(
         "unknown-node-is-silent",
         "model.coverage.question",
-        "Questions.ease",
+        "SchedulerInputPreparer.ease",
         "or not doubtful <= {str(node) for node in silent}",
         "",
         "loss_beside_a_broken_node",
@@ -116,15 +122,15 @@ FAULTS = (
     Fault(
         "everything-counts-as-covered",
         "model.coverage.question",
-        "Questions.ease",
-        "in _named(cib, self._eased)",
+        "SchedulerInputPreparer.ease",
+        "in _find_resources(cib, self._eased)",
         'in cib.iterfind("configuration/resources/*")',
         "refusing_device",
     ),
     Fault(
         "new-dc-stops-the-heir",
         "model.coverage.question",
-        "Questions.taken_over",
+        "SchedulerInputPreparer.taken_over",
         "if all(map(is_member, states)) and not back:",
         "if True:",
         "end_of_leases",
@@ -140,7 +146,7 @@ FAULTS = (
     Fault(
         "joins-while-mute",
         "stack.crmd.failover.lease_recovery",
-        "LeaseRecovery._go_on",
+        "LeaseRecovery._continue_join",
         "if self._waiting:",
         "if False:",
         "moving_cut",
@@ -148,8 +154,8 @@ FAULTS = (
     Fault(
         "mute-address-is-well",
         "stack.crmd.failover.lease_recovery",
-        "LeaseRecovery._chosen",
-        "self.lrm.call_failed",
+        "LeaseRecovery._plan_stops",
+        "self.lrm.mark_failed",
         "(lambda *_told: None)",
         "mute_address",
     ),

@@ -24,7 +24,7 @@ FAULTS = (
     Fault("old-ring-forgotten", _RECOVERY, "Recovery.commit_enter", "if not self.saved:", "if True:"),
     Fault("all-received-flag", _RECOVERY, "Recovery._fill_entry", "other.received_flg = 0", "pass"),
     Fault("installed-too-early", _RECOVERY, "Recovery.recovery_token", "lte(self.install_seq, token.aru)", "True"),
-    Fault("no-consensus-needed", _GATHER, "Totem._agreed", "not minus(", "True or minus("),
+    Fault("no-consensus-needed", _GATHER, "Totem._has_consensus", "not minus(", "True or minus("),
     Fault("rings-do-not-merge", _ORDER, "Ordering.receive_merge", "self.gather_enter(9)", "pass"),
     Fault(
         "barriers-count-twice", _SYNC, "Sync._start_step", "self._received = dict.fromkeys(self.members, False)", "pass"
@@ -39,7 +39,9 @@ FAULTS = (
     Fault("left-stay-in-group", _CPG, "Cpg._apply_downlist", "if p.nodeid not in self._left", ""),
     Fault("short-absence-not-seen", _CPG, "Cpg.sync_init", "if x not in trans", "if x not in members"),
     Fault("joinlist-not-sent", _CPG, "Cpg.sync_process", "if local:", "if False:"),
-    Fault("half-is-a-majority", _SUM, "calculate", "(highest + 2) // 2, (total + 2) // 2", "(highest + 1) // 2, 1"),
-    Fault("quorum-of-who-is-here", _SUM, "calculate", "(highest + 2) // 2, ", "1, "),
+    Fault(
+        "half-is-a-majority", _SUM, "calculate_quorum", "(highest + 2) // 2, (total + 2) // 2", "(highest + 1) // 2, 1"
+    ),
+    Fault("quorum-of-who-is-here", _SUM, "calculate_quorum", "(highest + 2) // 2, ", "1, "),
     Fault("dead-still-vote", _VOTES, "VoteQuorum.sync_init", "self.nodes[x].state = NodeState.DEAD", "pass"),
 )

@@ -7,7 +7,7 @@ from collections import deque
 from lxml import etree
 
 from hashell.model.document import CallOption, empty_cib
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.request.edit import query
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd import resuming
@@ -95,7 +95,7 @@ class Network:
         """Its manager dies, and a new one reads the CIB before what is on its way has been delivered."""
         node = Node(self, name, name[1:])
         found = query(self.cib, resuming.values_path(name), CallOption.XPATH)[1]
-        resuming.take_over(node.core.table, name, node.node_id, found)
+        resuming.recover_values(node.core.table, name, node.node_id, found)
         del self.nodes[name]
         self.settle()
         self.members()
@@ -170,7 +170,7 @@ class Network:
             command.set("cib_section", section)
         if data is not None:
             etree.SubElement(command, "cib_calldata").append(data)
-        outcome = perform(self.cib, CibRequest.of(command), Surroundings())
+        outcome = perform(self.cib, CibRequest.of(command), RequestContext())
         self.cib = outcome.document
         return outcome.rc
 

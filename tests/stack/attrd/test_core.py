@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd import messages
-from hashell.stack.attrd.attributes import Attribute, expand, failure_pattern, seconds
+from hashell.stack.attrd.attributes import Attribute, expand, failure_pattern, parse_dampening
 from hashell.stack.attrd.resuming import LAST_LOOK, SECOND_LOOK
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
@@ -58,7 +58,7 @@ def test_a_value_of_a_node_that_is_listed_later_is_written_then(net):
     net["n1"].set("a", "z", attr_host="Stranger")
     assert net.written("a") == {}
     for node in net.nodes.values():
-        node.core.know({"stranger": "9"})
+        node.core.set_node_ids({"stranger": "9"})
         node.run(node.core.peers(list(node.core.members.items()), 0.0))
     net.settle()
     assert net.written("a") == {"9": "z"}
@@ -126,7 +126,12 @@ def test_dampening_can_be_changed_with_and_without_a_value(net):
     net["n1"].ask('<x task="update-delay" attr_name="none" attr_dampening="0"/>')
     net.settle()
     assert "none" in net["n1"].log[-1]
-    assert seconds("5s") == 5 and seconds("500ms") == 0.5 and seconds("x") == 0 and seconds(None) == 0
+    assert (
+        parse_dampening("5s") == 5
+        and parse_dampening("500ms") == 0.5
+        and parse_dampening("x") == 0
+        and parse_dampening(None) == 0
+    )
 
 
 def test_a_write_under_way_is_followed_by_one_for_what_came_meanwhile(net):
@@ -491,7 +496,7 @@ def test_so_it_does_when_a_second_deletion_of_leftovers_spares_it(net, monkeypat
     monkeypatch.setattr(net, "commit", lambda *asked: late.append(asked) if asked[1].section else commit(*asked))
     net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     net["n2"].set("new", "1")
-    net["n2"].run(net["n2"].core.peer_message("n1", messages.leftover(Attribute("old")), net.now))
+    net["n2"].run(net["n2"].core.peer_message("n1", messages.build_stale_value_notice(Attribute("old")), net.now))
     for asked in late:
         commit(*asked)
     net.settle()

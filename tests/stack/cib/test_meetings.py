@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.model import patchset
 from hashell.model.document import Rc, empty_cib
-from hashell.model.request.apply import CibRequest, Surroundings, perform
+from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import compact, parse
 from hashell.stack.cib.core import CibCore
@@ -28,7 +28,7 @@ WEB = f"""<configuration>{ALL}<nodes/><resources><primitive id="web" class="ocf"
 def configured() -> etree._Element:
     """The CIB of a cluster that runs, with one change that a node that was away knows nothing of."""
     request = CibRequest("cib_replace", "configuration", data=parse(WEB))
-    document = perform(empty_cib(), request, Surroundings()).document
+    document = perform(empty_cib(), request, RequestContext()).document
     document.set("dc-uuid", "3")
     return document
 
@@ -119,7 +119,9 @@ def test_who_lacks_updates_only_goes_on_counting() -> None:
 
 def test_a_patch_that_fits_an_old_copy_only_is_not_said_to_be_done(net: Network) -> None:
     n1 = net["n1"]
-    new = perform(n1.core.snapshot(), CibRequest("cib_modify", "crm_config", data=parse(ALL)), Surroundings()).document
+    new = perform(
+        n1.core.snapshot(), CibRequest("cib_modify", "crm_config", data=parse(ALL)), RequestContext()
+    ).document
     patch = compact(patchset.create(n1.core.snapshot(), new))
     user = n1.client("user")
     assert n1.call(user, "cib_apply_diff", patch)[0] == Rc.DIFF_RESYNC
@@ -129,7 +131,7 @@ def test_a_patch_that_fits_an_old_copy_only_is_not_said_to_be_done(net: Network)
 def test_what_an_old_copy_cannot_count() -> None:
     old = empty_cib()
     for op in ("cib_bump", "cib_erase", "cib_upgrade"):
-        outcome = perform(old, CibRequest(op), Surroundings(behind=True))
+        outcome = perform(old, CibRequest(op), RequestContext(behind=True))
         assert CibVersion.of(outcome.document)[:2] == (0, 0), op
 
 

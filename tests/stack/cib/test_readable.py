@@ -11,10 +11,10 @@ from lxml import etree
 from hashell.model.digest import digest_v1
 from hashell.model.document import CallOption, Rc, copy_tree, empty_cib
 from hashell.model.patchset import create
-from hashell.model.readable import LEVELS, TAG_BYTES, depth, fault
-from hashell.model.schema import problems
+from hashell.model.readable import LEVELS, TAG_BYTES, depth, find_limit_violation
+from hashell.model.schema import find_cib_problems
 from hashell.model.xmltext import compact, parse, pretty
-from hashell.stack.cib.storage import CibStorage, Folder
+from hashell.stack.cib.storage import CibDirectory, CibStorage
 from tests.stack.cib.network import SYNC, Network
 
 XPATH = int(CallOption.XPATH)
@@ -126,7 +126,7 @@ def test_a_peer_is_refused_as_well() -> None:
 
 def test_a_file_that_is_too_deep_is_set_aside_with_words(tmp_path) -> None:
     good, deep = configured(3), configured(300)
-    files = Folder(tmp_path)
+    files = CibDirectory(tmp_path)
     for name, cib in (("cib-7.raw", good), ("cib.xml", deep)):
         (tmp_path / name).write_text(pretty(cib))
         (tmp_path / f"{name}.sig").write_text(digest_v1(parse(pretty(cib))))
@@ -137,9 +137,9 @@ def test_a_file_that_is_too_deep_is_set_aside_with_words(tmp_path) -> None:
 
 
 def test_the_shell_names_the_depth() -> None:
-    (problem,) = problems(configured(300))
+    (problem,) = find_cib_problems(configured(300))
     assert "nested 305 levels deep" in problem.text()
-    assert not fault(copy_tree(configured(LEVELS - 5)))
+    assert not find_limit_violation(copy_tree(configured(LEVELS - 5)))
 
 
 @pytest.mark.parametrize("value", ["2147483647", "999999999999999999", "9" * 30])

@@ -17,7 +17,7 @@ from hashell.model.digest import digest_v1
 from hashell.model.document import Rc, empty_cib
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import parse, pretty
-from hashell.stack.cib.storage import CibStorage, Folder, Untouched
+from hashell.stack.cib.storage import CibDirectory, CibStorage, ReadOnlyCibDirectory
 
 
 class Crash(BaseException):
@@ -241,7 +241,7 @@ def test_a_full_disk_is_reported_and_the_next_save_succeeds():
 
 
 def test_modes_of_real_files(tmp_path):
-    storage = CibStorage(Folder(tmp_path / "cib"))
+    storage = CibStorage(CibDirectory(tmp_path / "cib"))
     for epoch in (1, 2):
         assert storage.save(cib(epoch)) == []
     modes = {p.name: oct(p.stat().st_mode & 0o777) for p in (tmp_path / "cib").iterdir()}
@@ -252,7 +252,7 @@ def test_modes_of_real_files(tmp_path):
         "cib-0.raw.sig": "0o600",
         "cib.last": "0o640",
     }
-    assert CibVersion.of(CibStorage(Folder(tmp_path / "cib")).load().document).epoch == 2
+    assert CibVersion.of(CibStorage(CibDirectory(tmp_path / "cib")).load().document).epoch == 2
 
 
 _WRITER = """
@@ -282,7 +282,7 @@ def test_a_writer_that_is_killed_loses_nothing_it_has_reported(tmp_path):
         os.kill(writer.pid, signal.SIGKILL)
         reported = max([reported, *(int(line) for line in writer.stdout.read().split("\n") if line.strip())])
         writer.wait()
-        found = CibStorage(Folder(folder)).load()
+        found = CibStorage(CibDirectory(folder)).load()
         assert found.notes == []
         assert CibVersion.of(found.document).epoch in (reported, reported + 1)
 
@@ -299,18 +299,18 @@ def test_the_newest_backup_is_known_without_its_time(saves):
 
 
 def test_looking_at_the_files_changes_nothing(tmp_path):
-    storage = CibStorage(Folder(tmp_path))
+    storage = CibStorage(CibDirectory(tmp_path))
     storage.save(cib(1))
     storage.save(cib(2))
     (tmp_path / "cib.xml").write_bytes(b"garbage")
     before = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
-    said = CibStorage(Untouched(tmp_path), str(tmp_path)).load().notes
+    said = CibStorage(ReadOnlyCibDirectory(tmp_path), str(tmp_path)).load().notes
     assert [note.code for note in said] == ["H310", "H311"]
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
 def test_discarded_configuration_is_kept_but_never_loaded(tmp_path):
-    storage = CibStorage(Folder(tmp_path), str(tmp_path))
+    storage = CibStorage(CibDirectory(tmp_path), str(tmp_path))
     loser, winner = empty_cib(admin_epoch=1), empty_cib(admin_epoch=3)
     storage.store(loser, "", [], is_provisional=True)
     assert storage.load().is_provisional

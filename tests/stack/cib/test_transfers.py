@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.document import CallOption, empty_cib
-from hashell.model.request.status import carry_out
+from hashell.model.request.status import execute_request
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import parse
 from hashell.stack.cib import transfers
@@ -156,7 +156,7 @@ def test_changes_are_not_kept_without_end_for_a_sender_that_hangs(net) -> None:
 
 def test_many_copies_at_once_are_not_all_carried_out_on_each_other(net, monkeypatch: pytest.MonkeyPatch) -> None:
     again: list[object] = []
-    monkeypatch.setattr(transfers, "carry_out", lambda *what: again.append(what) or carry_out(*what))
+    monkeypatch.setattr(transfers, "execute_request", lambda *what: again.append(what) or execute_request(*what))
     for _ in range(40):
         net["n3"].ask(net["n3"].client("crmd"), "cib_sync")
     net.settle()

@@ -43,7 +43,7 @@ def cib() -> etree._Element:
     ],
 )
 def test_what_tools_ask_for_is_done_without_a_trial(expression) -> None:
-    assert not xpathtrial.doubtful(_request(expression))
+    assert not xpathtrial.find_complex_expressions(_request(expression))
 
 
 @pytest.mark.parametrize(
@@ -61,19 +61,19 @@ def test_what_tools_ask_for_is_done_without_a_trial(expression) -> None:
     ],
 )
 def test_what_may_take_long_is_tried(expression) -> None:
-    assert xpathtrial.doubtful(_request(expression)) == [expression]
-    assert not xpathtrial.doubtful(_request(expression, options=0)), "no XPath"
+    assert xpathtrial.find_complex_expressions(_request(expression)) == [expression]
+    assert not xpathtrial.find_complex_expressions(_request(expression, options=0)), "no XPath"
     transaction = etree.Element("cib_command", cib_op="cib_commit_transact")
     etree.SubElement(transaction, "cib_transaction").append(_request(expression, options=1026))
-    assert xpathtrial.doubtful(transaction) == [expression]
+    assert xpathtrial.find_complex_expressions(transaction) == [expression]
     transaction[0][0].tag = "x"
-    assert xpathtrial.doubtful(transaction) == [expression], "whatever a part is called"
+    assert xpathtrial.find_complex_expressions(transaction) == [expression], "whatever a part is called"
 
 
 async def test_only_what_ends_in_time_is_affordable(cib) -> None:
-    assert await xpathtrial.affordable(cib, ["//primitive[operations]", "][", "count(//*)", "//*[position() < 3]"])
+    assert await xpathtrial.is_affordable(cib, ["//primitive[operations]", "][", "count(//*)", "//*[position() < 3]"])
     for expression in ("//*[count(//*)>0]", "//*[@id=//@id]", "//*/preceding::*"):
-        assert not await xpathtrial.affordable(cib, ["/cib", expression])
+        assert not await xpathtrial.is_affordable(cib, ["/cib", expression])
 
 
 async def test_without_a_process_to_spare_nothing_is_affordable(cib, monkeypatch) -> None:
@@ -81,17 +81,17 @@ async def test_without_a_process_to_spare_nothing_is_affordable(cib, monkeypatch
         raise BlockingIOError(errno.EAGAIN, "no process to spare")
 
     monkeypatch.setattr(os, "fork", scarce)
-    assert not await xpathtrial.affordable(cib, ["//*[*]"])
+    assert not await xpathtrial.is_affordable(cib, ["//*[*]"])
 
 
 async def test_a_trial_holds_nothing_of_the_manager(cib, monkeypatch) -> None:
     """A name that somebody has when the manager is started anew would end the node."""
     here, there = socket.socketpair()
-    here.settimeout(xpathtrial._PATIENCE / 2)
+    here.settimeout(xpathtrial._WALL_CLOCK_LIMIT / 2)
     fork, pids = os.fork, []
     monkeypatch.setattr(os, "fork", lambda: pids.append(fork()) or pids[0])
     monkeypatch.setattr(xpathtrial, "nodes_matching", lambda *_: signal.pause())
-    running = asyncio.create_task(xpathtrial.affordable(cib, ["//*[*]"]))
+    running = asyncio.create_task(xpathtrial.is_affordable(cib, ["//*[*]"]))
     while not pids:
         await asyncio.sleep(0)
     there.close()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.corosyncconf.atstart import kept, still_kept
+from hashell.stack.corosyncconf.atstart import find_pending_restart_keys, find_restart_keys
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
 
@@ -25,20 +25,23 @@ TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
     ],
 )
 def test_what_waits_for_a_start(transport: str, path: str, value: str, together: bool, singly: bool) -> None:
-    before = new_text("office", TWO, transport)
+    before = generate_corosync_conf("office", TWO, transport)
     text = CorosyncEditor(before)
     text.set(path, value)
-    assert kept(before, str(text)) == ([path] * together, [path] * singly)
-    assert kept(before, before) == ([], [])
+    assert find_restart_keys(before, str(text)) == ([path] * together, [path] * singly)
+    assert find_restart_keys(before, before) == ([], [])
 
 
 def test_a_transport_that_was_not_named_is_knet() -> None:
-    named = new_text("office", TWO)
+    named = generate_corosync_conf("office", TWO)
     unnamed = named.replace("    transport: knet\n", "")
-    assert kept(unnamed, named) == ([], [])
-    assert still_kept({"totem.cluster_name": "office"}, named) == ([], [])
+    assert find_restart_keys(unnamed, named) == ([], [])
+    assert find_pending_restart_keys({"totem.cluster_name": "office"}, named) == ([], [])
 
 
 def test_a_ring_that_runs_shows_what_it_has_not_taken() -> None:
     running = {"totem.transport": "udpu", "totem.cluster_name": "office", "totem.token": 3000}
-    assert still_kept(running, new_text("home", TWO)) == (["totem.transport"], ["totem.cluster_name"])
+    assert find_pending_restart_keys(running, generate_corosync_conf("home", TWO)) == (
+        ["totem.transport"],
+        ["totem.cluster_name"],
+    )

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.ring.check import checked
+from hashell.deploy.ring.check import validate_conf
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.nodes import read_nodes
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.text import CorosyncText, is_open
@@ -17,14 +17,16 @@ NODES = {"node1": "192.0.2.1", "node2": "192.0.2.2"}
 
 
 def fresh(transport: str = "knet") -> CorosyncEditor:
-    return CorosyncEditor("# ours\n" + new_text("office", NODES, transport).replace("totem {", "totem {  "))
+    return CorosyncEditor(
+        "# ours\n" + generate_corosync_conf("office", NODES, transport).replace("totem {", "totem {  ")
+    )
 
 
 @pytest.mark.parametrize("transport", ["udpu", "knet"])
 @pytest.mark.parametrize("count", [1, 2, 3])
 def test_a_new_file_is_one_the_ring_takes(transport: str, count: int) -> None:
     nodes = {f"node{n}": f"192.0.2.{n}" for n in range(1, count + 1)}
-    text = checked(new_text("office", nodes, transport), bundled=True)
+    text = validate_conf(generate_corosync_conf("office", nodes, transport), bundled=True)
     assert ("two_node: 1" in text) == (count == 2)
     assert CorosyncText(text).is_open() == (transport == "udpu")
     assert CorosyncText(text).names() == list(nodes)
@@ -32,7 +34,7 @@ def test_a_new_file_is_one_the_ring_takes(transport: str, count: int) -> None:
 
 def test_a_new_file_needs_no_folder_for_its_log() -> None:
     """Corosync ends at once when that of `logfile` is missing, and each distribution has another one."""
-    text = CorosyncText(new_text("office", {"node1": "192.0.2.11"}))
+    text = CorosyncText(generate_corosync_conf("office", {"node1": "192.0.2.11"}))
     assert not text.get("logging.logfile") and text.value("logging.to_syslog") == "yes"
 
 
@@ -62,7 +64,7 @@ def test_values_change_in_place_and_comments_stay() -> None:
     assert "# ours" in after and len(after) == len(before) + 2
     assert text.get("totem.merge") == ["500"] and text.get("totem.cluster_name") == ["paris"]
     assert text.nodes()[1]["quorum_votes"] == "2" and "quorum_votes" not in text.nodes()[0]
-    checked(str(text))
+    validate_conf(str(text))
 
 
 @pytest.mark.parametrize(
@@ -80,7 +82,7 @@ def test_what_the_ring_would_refuse_is_refused(path: str, value: str) -> None:
     text = fresh("udpu")
     text.set(path, value)
     with pytest.raises(HashellError):
-        checked(str(text), bundled=True)
+        validate_conf(str(text), bundled=True)
 
 
 def test_nodes_come_and_go_with_the_rule_for_two() -> None:
@@ -92,14 +94,14 @@ def test_nodes_come_and_go_with_the_rule_for_two() -> None:
         text.add_node("node4", "192.0.2.3")
     with pytest.raises(HashellError, match="not in the node list"):
         text.remove_node("node1")
-    checked(str(text))
+    validate_conf(str(text))
 
 
 def test_a_voter_is_a_node_that_runs_the_ring_alone() -> None:
     text = fresh()
     text.add_node("witness", "192.0.2.3", only_ring=True)
     assert text.voters() == ["witness"]
-    nodes = read_nodes(parse_conf(checked(str(text))))
+    nodes = read_nodes(parse_conf(validate_conf(str(text))))
     assert [node.only_ring for node in nodes] == [False, False, True]
 
 
@@ -109,7 +111,7 @@ def test_links() -> None:
     assert text.links()[1] == {"node1": "198.51.100.1", "node2": "198.51.100.2"}
     text.update_link(1, {"node2": "198.51.100.9"}, {"knet_link_priority": "", "mcastport": "5409"})
     assert text.links()[1]["node2"] == "198.51.100.9" and text.link_options(1) == {"mcastport": "5409"}
-    checked(str(text))
+    validate_conf(str(text))
     text.remove_link(1)
     assert str(text) == str(fresh())
     for work in (
@@ -142,8 +144,8 @@ def test_a_value_brings_those_without_which_it_is_wrong(
     for key, old in before.items():
         text.set(f"totem.{key}", old)
     text.set(f"totem.{path}", value)
-    text.settle_encryption([f"totem.{path}"])
-    checked(str(text), bundled=True)
+    text.reconcile_encryption([f"totem.{path}"])
+    validate_conf(str(text), bundled=True)
     assert tuple("".join(text.get(f"totem.{key}")) for key in ("crypto_cipher", "crypto_hash")) == after
 
 
@@ -152,34 +154,34 @@ def test_a_section_that_is_missing_is_made_where_the_ring_knows_it() -> None:
     text.set("system.move_to_root_cgroup", "no")
     text.set("logging.logger_subsys.debug", "on")
     assert text.get("system.move_to_root_cgroup") == ["no"] and text.get("logging.logger_subsys.debug") == ["on"]
-    checked(str(text), bundled=True)
+    validate_conf(str(text), bundled=True)
     for path in ("totm.token", "nodelist.nodes.name"):
         with pytest.raises(HashellError, match="has no section"):
             text.set(path, "1")
 
 
 def test_a_quorum_device_comes_and_goes() -> None:
-    text = CorosyncEditor(new_text("office", NODES))
+    text = CorosyncEditor(generate_corosync_conf("office", NODES))
     text.add_device(DEVICE)
-    assert "two_node" not in checked(str(text)) and text.get("quorum.device.votes") == ["1"]
+    assert "two_node" not in validate_conf(str(text)) and text.get("quorum.device.votes") == ["1"]
     with pytest.raises(HashellError, match="already"):
         text.add_device(DEVICE)
     alone = CorosyncEditor(str(text))
     alone.remove_node("node2")
-    assert alone.get("quorum.device.votes") == ["1"] and "two_node" not in checked(str(alone), bundled=True)
+    assert alone.get("quorum.device.votes") == ["1"] and "two_node" not in validate_conf(str(alone), bundled=True)
     text.remove_device()
-    assert str(text) == new_text("office", NODES)
+    assert str(text) == generate_corosync_conf("office", NODES)
 
 
 def test_a_device_of_lms_has_a_vote_less_than_there_are_nodes() -> None:
-    text = CorosyncEditor(new_text("office", NODES))
+    text = CorosyncEditor(generate_corosync_conf("office", NODES))
     text.add_device({**DEVICE, "algorithm": "lms"})
     text.add_node("node3", "192.0.2.13")
     assert text.get("quorum.device.votes") == ["2"]
 
 
 def test_a_node_has_an_address_on_each_link() -> None:
-    text = CorosyncEditor(new_text("office", NODES, "knet"))
+    text = CorosyncEditor(generate_corosync_conf("office", NODES, "knet"))
     text.add_link({"node1": "198.51.100.11", "node2": "198.51.100.12"}, {})
     text.add_node("node3", "192.0.2.13", ["198.51.100.13"])
     assert text.links()[1]["node3"] == "198.51.100.13"

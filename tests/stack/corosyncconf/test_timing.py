@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.ring.check import checked, doubts
+from hashell.deploy.ring.check import conf_warnings, validate_conf
 from hashell.stack.corosyncconf.diagnostics import ShortPings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import new_text
-from hashell.stack.corosyncconf.timing import new_lines
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.timing import totem_timing_lines
 
 
 def fresh(nodes: int) -> CorosyncEditor:
     names = {f"node{n}": f"192.0.2.{n}" for n in range(1, nodes + 1)}
-    return CorosyncEditor(new_text("office", names, totem=new_lines(300, nodes)))
+    return CorosyncEditor(generate_corosync_conf("office", names, totem=totem_timing_lines(300, nodes)))
 
 
 @pytest.mark.parametrize(
@@ -21,14 +21,14 @@ def fresh(nodes: int) -> CorosyncEditor:
     [(150, 3, None), (150, 15, None), (150, 16, 182), (300, 30, None), (300, 31, 362), (1000, 32, None)],
 )
 def test_many_nodes_need_a_consensus_timeout_in_the_file(token: int, nodes: int, consensus: int | None) -> None:
-    written = [line for line in new_lines(token, nodes) if line.startswith("consensus")]
+    written = [line for line in totem_timing_lines(token, nodes) if line.startswith("consensus")]
     assert written == ([] if consensus is None else [f"consensus: {consensus}"])
 
 
 def test_the_token_of_a_new_cluster_does_not_grow_with_its_nodes() -> None:
     text = fresh(3)
     assert text.get("totem.token") == ["300"] and text.get("totem.token_coefficient") == ["0"]
-    checked(str(text), bundled=True)
+    validate_conf(str(text), bundled=True)
 
 
 def test_a_node_too_many_for_the_consensus_timeout_lengthens_it() -> None:
@@ -49,14 +49,14 @@ def test_a_node_more_changes_no_timeout_that_is_long_enough() -> None:
 
 def test_corosync_starts_with_the_links_of_a_short_token_timeout() -> None:
     text = fresh(3)
-    assert [type(doubt) for doubt in doubts(str(text))] == [ShortPings]
+    assert [type(doubt) for doubt in conf_warnings(str(text))] == [ShortPings]
     text.add_link({f"node{n}": f"198.51.100.{n}" for n in (1, 2, 3)}, {"knet_link_priority": "2"})
     assert text.get("totem.interface.knet_ping_timeout") == ["200", "200"]
-    assert not doubts(str(text))
+    assert not conf_warnings(str(text))
 
 
 def test_ping_times_of_the_user_are_kept() -> None:
     text = fresh(3)
     text.update_link(0, {}, {"knet_ping_timeout": "250"})
-    text.settle_pings()
+    text.ensure_ping_times()
     assert text.get("totem.interface.knet_ping_timeout") == ["250"]

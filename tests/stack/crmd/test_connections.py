@@ -60,7 +60,7 @@ async def test_cib_requests_keep_their_ids_and_answers(settings: NodeSettings) -
             return
         notice = etree.fromstring('<notify t="cib_notify" subt="cib_diff_notify"><x/></notify>')
         client.event(notice, notification=True)
-        client.event(messages.left([3, 4], CibVersion(0, 5, 7)), notification=True)
+        client.event(messages.nodes_left_notification([3, 4], CibVersion(0, 5, 7)), notification=True)
         reply = etree.Element("cib-reply", t="cib", cib_callid=element.get("cib_callid", ""), cib_rc="-6")
         etree.SubElement(etree.SubElement(reply, "cib_calldata"), "cib")
         client.event(reply)
@@ -186,7 +186,7 @@ async def test_an_update_that_a_frozen_attribute_manager_did_not_answer_is_sent_
         if len(seen) > 1:
             client.ack(request, 112)
 
-    monkeypatch.setattr(attributes, "_ANSWER", 0.5)
+    monkeypatch.setattr(attributes, "_REPLY_TIMEOUT", 0.5)
     server = await serve(settings, "attrd", answer)
     link = AttributesConnection(settings)
     link.do(fx.AttrdUpdate("n1", (("shutdown", "17"),)))

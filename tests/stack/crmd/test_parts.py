@@ -12,15 +12,15 @@ from hashell.model.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, record, was_active
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.history import ExecutorState, Resource
 from hashell.stack.crmd.fsa import ACTIONS, NEXT_STATE, PRIORITY, State, step
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer, PeerTable, set_phase
 from hashell.stack.crmd.node_state import NodeStates, node_state
-from hashell.stack.crmd.options import Options, seconds
+from hashell.stack.crmd.options import Options, parse_seconds
 from hashell.stack.crmd.transition import graph as graphs
-from hashell.stack.crmd.transition.aborts import Finding, Reason, Removed, Result, findings, touches
+from hashell.stack.crmd.transition.aborts import AbortReason, Finding, Removed, Result, analyze_diff, touches
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.graph import Completion, GraphError, unpack
@@ -127,9 +127,9 @@ STATUS = "/cib/status/node_state[@id='1']"
 @pytest.mark.parametrize(
     ("change", "kind"),
     [
-        ('<change operation="create" path="/cib/configuration/resources"><primitive id="a"/></change>', Reason),
-        (f'<change operation="delete" path="{STATUS}/transient_attributes[@id=\'1\']"/>', Reason),
-        (f'<change operation="delete" path="{STATUS}/lrm[@id=\'1\']"/>', Reason),
+        ('<change operation="create" path="/cib/configuration/resources"><primitive id="a"/></change>', AbortReason),
+        (f'<change operation="delete" path="{STATUS}/transient_attributes[@id=\'1\']"/>', AbortReason),
+        (f'<change operation="delete" path="{STATUS}/lrm[@id=\'1\']"/>', AbortReason),
         (
             f"<change operation=\"create\" path=\"{STATUS}/lrm[@id='1']/lrm_resources/lrm_resource[@id='a']\">"
             '<lrm_rsc_op id="a_last_0"/></change>',
@@ -148,13 +148,13 @@ STATUS = "/cib/status/node_state[@id='1']"
     ],
 )
 def test_findings(change: str, kind: type[Finding] | None) -> None:
-    found = findings(diff(change), lambda node: False, busy=False)
+    found = analyze_diff(diff(change), lambda node: False, busy=False)
     assert [type(f) for f in found] == ([kind] if kind else [])
 
 
 def test_departures_that_were_expected_are_no_reason() -> None:
     change = f'<change operation="delete" path="{STATUS}/transient_attributes[@id=\'1\']"/>'
-    assert findings(diff(change), lambda node: node == "1", busy=False) == []
+    assert analyze_diff(diff(change), lambda node: node == "1", busy=False) == []
 
 
 def test_a_new_history_of_several_resources_is_a_refresh() -> None:
@@ -163,14 +163,14 @@ def test_a_new_history_of_several_resources_is_a_refresh() -> None:
         '<lrm_resource id="a"><lrm_rsc_op id="a_last_0"/></lrm_resource><lrm_resource id="b"/>'
         "</lrm_resources></lrm></change>"
     )
-    assert findings(diff(change), lambda node: False, busy=False) == [Reason("History refresh")]
-    (result,) = findings(diff(change), lambda node: False, busy=True)
+    assert analyze_diff(diff(change), lambda node: False, busy=False) == [AbortReason("History refresh")]
+    (result,) = analyze_diff(diff(change), lambda node: False, busy=True)
     assert isinstance(result, Result) and result.node_id == "1"
 
 
 def test_the_first_reason_ends_the_walk() -> None:
     config = '<change operation="create" path="/cib/configuration/resources"><primitive id="a"/></change>'
-    assert len(findings(diff(config, config), lambda node: False, busy=False)) == 1
+    assert len(analyze_diff(diff(config, config), lambda node: False, busy=False)) == 1
 
 
 def test_touched_sections() -> None:
@@ -214,7 +214,7 @@ def test_limits() -> None:
     [("20", 20), ("20s", 20), ("2min", 120), ("500ms", 0.5), ("1h", 3600), ("", 7), (None, 7), ("soon", 7)],
 )
 def test_durations(text: str | None, expected: float) -> None:
-    assert seconds(text, 7) == expected
+    assert parse_seconds(text, 7) == expected
 
 
 def test_renamed_options_override_their_older_names() -> None:
@@ -274,7 +274,7 @@ def test_a_node_that_was_only_glimpsed_is_never_written_down_as_safely_gone() ->
     assert gone is not None
     gone.expected = "member"
     written = NodeStates(context, TransitionEngine(context, lambda _message: None, lambda _action: None))
-    states, glimpsed = written.of_all("o")
+    states, glimpsed = written.build_all_states("o")
     assert [s.get("uname") for s in states] == ["n1", "n3"] and [s.get("uname") for s in glimpsed] == ["n2"]
     context.out.clear()
     written.write_all()
@@ -311,7 +311,7 @@ def test_a_failure_from_outside_counts_once() -> None:
     ],
 )
 def test_feature_sets(dc: str, joiner: str | None, fits: bool) -> None:
-    assert compatible(dc, joiner) is fits
+    assert can_join_dc(dc, joiner) is fits
 
 
 @pytest.mark.parametrize("odd", ["²", "--5", "9" * 5000, "", "x"])

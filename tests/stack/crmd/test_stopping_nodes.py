@@ -199,11 +199,9 @@ def test_only_the_monitor_of_what_was_being_stopped_is_refused() -> None:
     core.ctx.shutting_down = True
     core.lrm.state.inherited = {name: etree.Element("lrm_resource") for name in ("going", "unmanaged")}
     core.lrm.state.going = {"going"}
-    assert [core.lrm._too_late(Operation(name, "monitor", 10000, "")) for name in ("going", "unmanaged", "a")] == [
-        True,
-        False,
-        False,
-    ]
+    assert [
+        core.lrm._is_barred_by_shutdown(Operation(name, "monitor", 10000, "")) for name in ("going", "unmanaged", "a")
+    ] == [True, False, False]
 
 
 def test_a_node_that_is_lost_while_it_stops_what_it_has_inherited_is_fenced(monkeypatch: pytest.MonkeyPatch) -> None:

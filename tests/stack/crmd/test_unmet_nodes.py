@@ -222,7 +222,7 @@ def test_the_list_of_nodes_says_nothing_of_who_was_never_seen() -> None:
 def test_a_listed_node_without_a_name_is_missed_but_not_made_up() -> None:
     """It tells its name when it comes; a DC that was elected before would have it fenced while it boots."""
     peers = PeerTable()
-    peers.listed([(1, "n1"), (2, "")])
+    peers.set_node_list([(1, "n1"), (2, "")])
     peers.set_members([(1, "n1")], 1)
     peers.set_online([(1, "n1")], 1, 1)
     assert [peer.name for peer in peers.all()] == ["n1"] and not peers.all_here()

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.version import CibVersion
-from hashell.stack.cib.storage import CibStorage, Folder, Untouched
+from hashell.stack.cib.storage import CibDirectory, CibStorage, ReadOnlyCibDirectory
 from hashell.stack.embedded import EmbeddedCluster
 
 NODES = "".join(f'<node id="{n}" uname="node{n}"/>' for n in (1, 2, 3)) + '<node id="far" uname="far" type="remote"/>'
@@ -21,12 +21,12 @@ def _store(cluster: EmbeddedCluster, name: str, epoch: int, resource: str) -> No
         f'<crm_config/><nodes>{NODES}</nodes><resources><primitive id="{resource}" class="ocf" provider="pacemaker" '
         'type="Dummy"/></resources><constraints/></configuration><status/></cib>'
     )
-    assert not CibStorage(Folder(cluster.node_settings(name).cib_dir)).save(cib)
+    assert not CibStorage(CibDirectory(cluster.node_settings(name).cib_dir)).save(cib)
 
 
 def _stored(base: Path, name: str) -> tuple[list[str], list[str], CibVersion]:
     """Configured nodes, resources and version that a node will start with."""
-    found = CibStorage(Untouched(base / name / "state" / "cib")).load()
+    found = CibStorage(ReadOnlyCibDirectory(base / name / "state" / "cib")).load()
     assert found.status == 0 and not found.notes
     cib = found.document
     return (

@@ -8,8 +8,8 @@ import subprocess
 import sys
 import time
 
-from hashell.stack.lease.cards import list_cards
-from hashell.stack.lease.filter import OPEN, Filter, own_folder
+from hashell.stack.lease.cards import list_interfaces
+from hashell.stack.lease.filter import OPEN, Filter, pin_directory
 from tests.stack.lease.frames import ipv4
 
 HERE, THERE = "10.77.0.100", "10.77.0.2"
@@ -45,10 +45,10 @@ def main(guest: bool) -> None:
         "neigh replace 10.9.9.78 lladdr 02:00:00:00:00:78 dev wire0",
         f"neigh replace {THERE} lladdr 02:00:00:00:00:77 dev top",
     )
-    found = Filter.make(own_folder())
+    found = Filter.make(pin_directory())
     try:
         found.put_address(HERE)
-        found.cover_cards(list_cards())
+        found.attach_interfaces(list_interfaces())
         for _ in range(20):  # a bond or a bridge takes a while to have its ports ready
             speak(b"with a lease")
             time.sleep(0.05)

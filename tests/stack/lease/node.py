@@ -17,10 +17,10 @@ from unittest.mock import patch
 
 from hashell.stack.lease import cards, kernel
 from hashell.stack.lease.assembler import Assembler
-from hashell.stack.lease.cards import has_filter, list_cards
-from hashell.stack.lease.doubles import Doubles
-from hashell.stack.lease.filter import HOME, Filter, own_folder
-from hashell.stack.lease.keeper import CardKeeper
+from hashell.stack.lease.cards import has_filter, list_interfaces
+from hashell.stack.lease.doubles import DuplicateAddresses
+from hashell.stack.lease.filter import HOME, Filter, pin_directory
+from hashell.stack.lease.keeper import InterfaceWatcher
 from hashell.stack.lease.program import NEXT
 from hashell.stack.lease.register import LeaseGuard
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
@@ -74,7 +74,7 @@ def states(found: Filter) -> None:
     for address in (FLOATING, FLOATING6):
         found.drop_address(address)
     send_all("forgotten")
-    doubles = Doubles(found)
+    doubles = DuplicateAddresses(found)
     doubles.look([FLOATING, FLOATING6])
     send_all("elsewhere, too")
     doubles.look([])
@@ -136,12 +136,12 @@ async def _make_again(found: Filter) -> None:
 
 async def _keep(found: Filter) -> None:
     """Take the filter's names, a card and the queue of a card away from it, while its keeper looks after it."""
-    keeper = CardKeeper(found, NOTES)
+    keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: not keeper.failure)
     subprocess.run(["umount", HOME], check=True)
     send_all("without names")
     keeper.check()
-    await _until(found.is_named)
+    await _until(found.is_pinned)
     await _until(lambda: not keeper.failure)
     await asyncio.wait_for(_make_again(found), 20)
     for words in ("qdisc replace dev wire0 clsact", "qdisc del dev wire0 clsact"):  # an administrator's own
@@ -181,7 +181,7 @@ def _replace_qdisc(*commands: str) -> None:
 
 async def _police(found: Filter) -> None:
     card = socket.if_nametoindex("wire0")
-    keeper = CardKeeper(found, NOTES)
+    keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: not keeper.failure)
     _replace_qdisc("del dev wire0 clsact", "add dev wire0 ingress")  # the keeper's loop does not run in between
     assert not found.covers(card)
@@ -190,9 +190,9 @@ async def _police(found: Filter) -> None:
     await keeper.close()
 
     with patch.object(cards, "_is_clsact", return_value=True), patch.object(cards, "has_filter"):
-        cards.put_filter(card, kernel.pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
+        cards.put_filter(card, kernel.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
     assert not has_filter(card)
-    keeper = CardKeeper(found, NOTES)
+    keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: "wire0" in keeper.failure)
     assert not subprocess.check_output(["tc", "filter", "show", "dev", "wire0", "ingress"])
     await asyncio.wait_for(_make_again(found), 20)
@@ -230,15 +230,15 @@ def _route(frame: bytes) -> None:
 
 
 def main(what: str) -> None:
-    found = Filter.make(own_folder())
+    found = Filter.make(pin_directory())
     try:
         with patch("hashell.stack.lease.filter.lease_program", earlier_release):
-            found.cover_cards(list_cards())
+            found.attach_interfaces(list_interfaces())
         for address in (FLOATING, FLOATING6):
             found.put_address(address)
         again = Filter.find(found.folder)
         assert again is not None and again.addresses() == [FLOATING, FLOATING6]
-        again.cover_cards(list_cards())
+        again.attach_interfaces(list_interfaces())
         again.close()
         {"states": states, "race": race, "stop": stop, "balance": balance, "keep": keep, "police": police}[what](found)
     finally:
@@ -249,5 +249,7 @@ def main(what: str) -> None:
 
 if __name__ == "__main__":
     # Kernels before 6.6 know no links.
-    with contextlib.nullcontext() if sys.argv[1] == "links" else patch.object(kernel, "link_to_card", _refuse_links):
+    with (
+        contextlib.nullcontext() if sys.argv[1] == "links" else patch.object(kernel, "link_to_interface", _refuse_links)
+    ):
         main(sys.argv[2])

@@ -40,7 +40,7 @@ def held(arrival: float = 10.0) -> Lease:
         lease.decide()
     lease.token(arrival - 0.1, ready=True)
     lease.token(arrival, ready=True)
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None and told.lease > 0
     lease.settled(told.number)
     lease.check_invariants()
@@ -94,7 +94,7 @@ def test_who_comes_without_a_majority_calls_nobody_silent() -> None:
 def test_who_has_no_lease_itself_calls_nobody_silent() -> None:
     lease = held()
     lease.obstacle = "not wanted"
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None
     lease.settled(told.number)
     lease.installed(SECOND, (1, 2), (1, 2), 20.0)
@@ -106,7 +106,7 @@ def teller() -> Terms:
     lease = held()
     lease.installed(SECOND, (1, 2), (1, 2), 20.0)
     lease.installed(THIRD, (1, 2), (1, 2), 21.0)
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None
     return told
 
@@ -137,7 +137,7 @@ def test_a_word_on_the_lost_counts_only_from_who_knows_the_same_ring_and_nodes()
     alone = held()
     alone.installed(SECOND, (1,), (1,), 20.0)
     alone.installed(THIRD, (1, 2), (1,), 21.0)
-    told = alone.speak(0.0, ())
+    told = alone.next_announcement(0.0, ())
     assert told is not None and not told.lost
 
 
@@ -219,7 +219,7 @@ def test_an_absence_counts_though_the_doubt_did_not_end_between() -> None:
 def test_the_filter_opens_only_when_all_have_heard_of_it() -> None:
     lease = held()
     lease.obstacle = "not wanted"
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None and told.lease == 0
     assert lease.until() is not None
     lease.settled(told.number - 1)
@@ -232,7 +232,7 @@ def test_a_minority_opens_no_filter() -> None:
     lease = held()
     lease.installed(SECOND, (1,), (1,), 20.0)
     lease.obstacle = "not wanted"
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None
     lease.settled(told.number)
     assert lease.until() is not None
@@ -244,7 +244,7 @@ def test_a_longer_lease_counts_when_all_know_it_and_a_shorter_one_at_once() -> N
     lease.silence = 0.7
     for node in (2, 3):
         hear(lease, node, terms(silence=0.7))
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None and told.lease > short
     assert lease.length() == short
     lease.settled(told.number)
@@ -258,7 +258,7 @@ def test_new_nodes_count_beside_the_old_list_until_all_know_them() -> None:
     lease.nodes = (1, 2, 3, 4, 5)
     assert not lease.majority((1, 2))
     assert not lease.majority((1, 4, 5))
-    told = lease.speak(0.0, ())
+    told = lease.next_announcement(0.0, ())
     assert told is not None
     lease.settled(told.number)
     assert lease.majority((1, 4, 5))

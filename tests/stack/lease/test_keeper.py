@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.lease import keeper
-from hashell.stack.lease.cards import Card
-from hashell.stack.lease.keeper import CardKeeper
+from hashell.stack.lease.cards import EgressInterface
+from hashell.stack.lease.keeper import InterfaceWatcher
 from hashell.stack.lease.register import LeaseGuard
 
 
@@ -25,7 +25,7 @@ class Covered:
 
     needs_queues = False
 
-    def is_named(self) -> bool:
+    def is_pinned(self) -> bool:
         return True
 
     def hidden(self) -> list[str]:
@@ -37,7 +37,7 @@ class Covered:
     def put_address(self, address: str) -> None:
         self.started.append(address)
 
-    def cover_cards(self, cards: list[Card]) -> None:
+    def attach_interfaces(self, cards: list[EgressInterface]) -> None:
         self._loop.call_soon_threadsafe(self.done.set)
 
 
@@ -53,9 +53,9 @@ async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatc
         return works()
 
     monkeypatch.setattr(keeper, first, fail_twice)
-    monkeypatch.setattr(keeper, "AGAIN", 0)
+    monkeypatch.setattr(keeper, "RETRY_SECONDS", 0)
     covered = Covered()
-    cards = CardKeeper(covered, Path("/nonexistent"))  # type: ignore[arg-type]
+    cards = InterfaceWatcher(covered, Path("/nonexistent"))  # type: ignore[arg-type]
     assert cards.failure
     await covered.done.wait()
     await cards.close()
@@ -66,14 +66,14 @@ async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatc
 async def test_what_was_started_before_the_filter_comes_under_it_before_there_is_a_lease(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hashell.stack.lease.register.own_folder", lambda: tmp_path / "no filter")
+    monkeypatch.setattr("hashell.stack.lease.register.pin_directory", lambda: tmp_path / "no filter")
     guard = LeaseGuard(tmp_path / "notes")
     for address in ("192.0.2.1", "192.0.2.2"):
         guard.cover(address, "", 0)
     guard.found("2001:db8::1", "")
     guard.uncover("192.0.2.2")
     covered = Covered()
-    cards = CardKeeper(covered, tmp_path / "notes")  # type: ignore[arg-type]
+    cards = InterfaceWatcher(covered, tmp_path / "notes")  # type: ignore[arg-type]
     await covered.done.wait()
     assert covered.started == ["192.0.2.1", "2001:db8::1"]
     await cards.close()

@@ -84,7 +84,7 @@ def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
     status = '<status><lrm_resource id="changed"/><lrm_resource id="deleted"/></status>'
     resources = f'<resources>{pairs}<primitive id="changed"/></resources>'
     root = etree.fromstring(f"<cib><configuration>{referred}{resources}</configuration>{status}</cib>")
-    monkeypatch.setattr(forgetting, "present_cib", lambda _settings: root)
+    monkeypatch.setattr(forgetting, "query_live_cib", lambda _settings: root)
     assert hashelld.main(["--forget", address]) == bool(refusal) and refusal in capsys.readouterr().err
     assert left.dropped == ([] if refusal else ["10.0.0.7"])
     assert (settings.address_dir / "10.0.0.7").exists() == bool(refusal)
@@ -106,7 +106,7 @@ def test_nor_one_whose_resource_got_another_and_still_runs_with_it(
     (tmp_path / "10.0.0.7").write_text("eth0\nip")
     root = cib("primitive ip IPaddr2 params ip=10.0.0.8", HERE, history("ip"))
     root.find(".//lrm_rsc_op").set("op-digest", operation_digest({"ip": runs_with}, recurring=False))
-    with pytest.raises(forgetting.Kept, match="refresh ip") if runs_with == "10.0.0.7" else nullcontext():
+    with pytest.raises(forgetting.ForgetRefused, match="refresh ip") if runs_with == "10.0.0.7" else nullcontext():
         forgetting.forget("10.0.0.7", root, tmp_path)
 
 
@@ -116,5 +116,5 @@ def test_where_rules_choose_the_parameters_it_counts_whether_it_was_looked_at_si
     text = "primitive ip IPaddr2 params 2: rule #uname eq n1 nic=eth0 params 1: ip=10.0.0.8"
     root = cib(text, HERE, history("ip"))
     root.find(".//lrm_rsc_op").set("last-rc-change", str(int((tmp_path / "10.0.0.7").stat().st_mtime) + later))
-    with pytest.raises(forgetting.Kept, match="refresh ip") if later < 0 else nullcontext():
+    with pytest.raises(forgetting.ForgetRefused, match="refresh ip") if later < 0 else nullcontext():
         forgetting.forget("10.0.0.7", root, tmp_path)

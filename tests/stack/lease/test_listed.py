@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.lease import listed
-from hashell.stack.lease.filter import address_of, key_of
-from hashell.stack.lease.listed import ListedAddresses
+from hashell.stack.lease.filter import address_from_key, address_key
+from hashell.stack.lease.listed import AddressTracker
 
 STOPPED = "10.0.0.5"
 
@@ -39,7 +39,7 @@ PRESENT = {"10.0.0.1", "10.0.0.7", "10.0.0.8"}
 
 def test_what_is_on_no_card_is_silent_until_it_comes() -> None:
     found = Noted("10.0.0.8")
-    addresses = ListedAddresses(found, PRESENT)  # type: ignore[arg-type]
+    addresses = AddressTracker(found, PRESENT)  # type: ignore[arg-type]
     addresses.follow(["10.0.0.7", "10.0.0.8", "fd00::9", "nonsense"])
     assert sorted(found.done) == ["block fd00::9", "put 10.0.0.7"]
     found.done.clear()
@@ -53,7 +53,7 @@ def test_what_is_on_no_card_is_silent_until_it_comes() -> None:
 
 def test_a_person_may_have_an_address_that_was_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
     found = Noted("10.0.0.5", "10.0.0.6")
-    addresses = ListedAddresses(found, PRESENT)  # type: ignore[arg-type]
+    addresses = AddressTracker(found, PRESENT)  # type: ignore[arg-type]
     addresses.heard([("10.0.0.5", True), ("10.0.0.6", True)])
     assert found.done == ["drop 10.0.0.5"] and addresses.has("10.0.0.6")
     addresses.heard([("10.0.0.5", False)])
@@ -66,7 +66,7 @@ def test_what_came_since_somebody_listens_may_speak() -> None:
     """And what went and came back; 10.0.0.1 was there before, and may have been taken over."""
     found = Noted(*PRESENT)
     news = [("10.0.0.7", True), ("10.0.0.8", False), ("10.0.0.8", True), ("fd00::9", False)]
-    addresses = ListedAddresses(found, PRESENT, news)  # type: ignore[arg-type]
+    addresses = AddressTracker(found, PRESENT, news)  # type: ignore[arg-type]
     addresses.follow([*PRESENT, "fd00::9"])
     found.done.clear()
     addresses.heard(news)
@@ -75,7 +75,7 @@ def test_what_came_since_somebody_listens_may_speak() -> None:
 
 def test_lost_news_are_found_on_the_cards(monkeypatch: pytest.MonkeyPatch) -> None:
     found = Noted("10.0.0.8")
-    addresses = ListedAddresses(found, PRESENT)  # type: ignore[arg-type]
+    addresses = AddressTracker(found, PRESENT)  # type: ignore[arg-type]
     addresses.follow(["10.0.0.7", "10.0.0.8", "fd00::9"])
     found.done.clear()
     monkeypatch.setattr(listed, "list_addresses", lambda: {"10.0.0.8", "fd00::9"})
@@ -85,5 +85,5 @@ def test_lost_news_are_found_on_the_cards(monkeypatch: pytest.MonkeyPatch) -> No
 
 @pytest.mark.parametrize("address", ["10.0.0.9", "fd00::9"])
 def test_addresses_and_keys(address: str) -> None:
-    assert address_of(key_of(f"{address}/24")) == address
-    assert len(key_of(address)) == 16
+    assert address_from_key(address_key(f"{address}/24")) == address
+    assert len(address_key(address)) == 16

@@ -357,16 +357,16 @@ def test_a_damaged_ring_file_is_replaced(tmp_path: Path) -> None:
 def test_rings_form_without_waiting_for_a_disk_and_no_number_is_used_again(tmp_path: Path) -> None:
     storage = RingStorage(tmp_path, 7)
     assert storage.ring_seq() == 0
-    storage.take_ring_seq(5)
+    storage.reserve_ring_seq(5)
     written = (tmp_path / "ringid_7").stat().st_ino  # another file each time
     for number in range(9, 4100, 4):
-        storage.take_ring_seq(number)
+        storage.reserve_ring_seq(number)
     assert (tmp_path / "ringid_7").stat().st_ino == written
     assert RingStorage(tmp_path, 7).ring_seq() >= number
-    storage.take_ring_seq(4105)
+    storage.reserve_ring_seq(4105)
     assert RingStorage(tmp_path, 7).ring_seq() >= 4105
     other = RingStorage(tmp_path, 8)
-    other.take_ring_seq(2**64 - 3)
+    other.reserve_ring_seq(2**64 - 3)
     assert 0 < other.ring_seq() < 4105, "behind the last number comes the first"
 
 
@@ -395,7 +395,7 @@ async def test_a_token_that_waited_while_this_node_did_not_run_is_one_of_a_lost_
     await until(lambda: bool(tokens))
     assert host.node.totem.state is State.OPERATIONAL
     time.sleep(host.facts.config.totem.token + 0.3)  # the loop stands still
-    host._packet(*tokens[-1])
+    host._handle_packet(*tokens[-1])
     assert host.node.totem.state is State.GATHER
     await lab.settled(1, 2)
 

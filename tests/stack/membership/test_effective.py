@@ -7,14 +7,14 @@ import pytest
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.nodes import find_local, read_nodes
 from hashell.stack.corosyncconf.parser import parse_conf
-from hashell.stack.membership.effective import RingFacts, milliseconds, ring_facts
+from hashell.stack.membership.effective import EffectiveConfig, build_effective_config, compute_totem_values
 from tests.stack.corosyncconf.test_parser import GOOD, changed
 
 
-def facts(text: str = GOOD, name: str = "beta") -> RingFacts:
+def facts(text: str = GOOD, name: str = "beta") -> EffectiveConfig:
     conf = parse_conf(text, "c.conf")
     nodes = read_nodes(conf)
-    return ring_facts(conf, nodes, find_local(conf, nodes, name, "host", lambda a: False))
+    return build_effective_config(conf, nodes, find_local(conf, nodes, name, "host", lambda a: False))
 
 
 def failure(text: str) -> list[tuple[int, str, str]]:
@@ -25,7 +25,7 @@ def failure(text: str) -> list[tuple[int, str, str]]:
 
 def test_effective_values_are_corosyncs() -> None:
     f = facts()
-    values = milliseconds(parse_conf(GOOD), 3)
+    values = compute_totem_values(parse_conf(GOOD), 3)
     assert (values["token"], values["consensus"], values["token_retransmit"], values["hold"]) == (1650, 1980, 392, 303)
     assert f.config.totem.token == 1.65 and f.config.totem.consensus == 1.98
     assert f.config.totem.token_retransmit == 0.392 and f.config.totem.hold == 0.303

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.membership.lateness import Lateness
+from hashell.stack.membership.lateness import LatencyHistory
 from hashell.stack.membership.stalls import BEAT, BEATS, TICK, Clocks, Stalls
 
 
 def test_the_worst_counts_for_an_hour() -> None:
-    lateness = Lateness()
+    lateness = LatencyHistory()
     assert lateness.worst(0.0) == 0.0
     lateness.note(0.080, 100.0)
     lateness.note(0.002, 101.0)
@@ -21,7 +21,7 @@ def test_the_worst_counts_for_an_hour() -> None:
 
 
 def test_a_single_event_is_not_usual() -> None:
-    lateness = Lateness()
+    lateness = LatencyHistory()
     lateness.note(0.5, 30.0)
     assert (lateness.usual(30.0), lateness.minutes(30.0)) == (0.0, 1)
     for minute in range(1, 60):

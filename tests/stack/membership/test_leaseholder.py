@@ -11,7 +11,7 @@ import pytest
 from hashell.stack.effects import Effect
 from hashell.stack.lease.clocks import steady_time
 from hashell.stack.lease.filter import OPEN
-from hashell.stack.membership.leaseholder import FENCED, WANTED, LeaseHolder, unsuited
+from hashell.stack.membership.leaseholder import FENCED, WANTED, LeaseHolder, find_quorum_obstacle
 from hashell.stack.membership.votequorum.arithmetic import DeviceConfig, VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.membership.test_daemon import Lab, until
@@ -36,7 +36,7 @@ async def lab(tmp_path: Path) -> AsyncIterator[Lab]:
     ],
 )
 def test_no_lease_where_a_minority_may_have_quorum(votes: VoteConfig | None, nodes: int, says: str) -> None:
-    found = unsuited(votes, nodes)
+    found = find_quorum_obstacle(votes, nodes)
     assert says in found
     assert bool(found) == bool(says)
 

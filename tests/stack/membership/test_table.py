@@ -8,7 +8,7 @@ import pytest
 
 from hashell.stack.effects import LogLine
 from hashell.stack.membership.core import RingConfig, RingNode
-from hashell.stack.membership.totem.ordering import ASKED
+from hashell.stack.membership.totem.ordering import RETRANSMIT_ROTATIONS
 from hashell.stack.membership.totem.packets import CommitEntry, CommitToken, Join, Mcast, MergeDetect, OrfToken, RingId
 from hashell.stack.membership.totem.table import TRANSITIONS, Transition
 from hashell.stack.membership.totem.variables import State
@@ -71,7 +71,7 @@ class Stage:
     def stuck(self) -> None:
         """The token speaks of a message that no node has ever sent."""
         totem = self.node.totem
-        for _ in range(totem.config.miss_count_const + ASKED + 1):
+        for _ in range(totem.config.miss_count_const + RETRANSMIT_ROTATIONS + 1):
             number = (totem.last_token_seq + 3) & 0xFFFFFFFF
             self.packet(OrfToken(1, totem.ring_id, totem.aru + 5, number, totem.aru).encode())
         self.timer("standstill")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.membership.autotoken.need import Need
+from hashell.stack.membership.autotoken.need import TokenEstimator
 from hashell.stack.membership.tokenkeeper import ALARMS
 from tests.stack.membership.test_daemon import Lab, until
 
@@ -26,7 +26,7 @@ async def test_what_one_node_remembers_holds_for_all_until_the_file_says_otherwi
     lab.write(800, f"{WISH}  token_coefficient: 0\n")
     hosts = [await lab.start(n) for n in (1, 2, 3)]
     # The second begins with a day in which it needed more than the file has.
-    hosts[1].storage.store_token_need(Need(950, time.time()).text())
+    hosts[1].storage.store_token_need(TokenEstimator(950, time.time()).text())
     await lab.settled(1, 2, 3)
 
     def agreed() -> bool:

@@ -228,7 +228,7 @@ def test_room_ends_before_the_queue_is_full() -> None:
     net.run(0.5)
     node = net.node(1)
     count = 0
-    while node.room():
+    while node.has_room():
         node.cpg_mcast(1, bytes(100_000), net.now)
         count += 1
     assert 25 < count < 45

@@ -15,7 +15,7 @@ from hashell.stack.membership.votequorum.arithmetic import (
     DeviceConfig,
     VoteConfig,
     VoteNode,
-    calculate,
+    calculate_quorum,
     configuration_errors,
 )
 from tests.simulation.network import RingNetwork, converged
@@ -53,7 +53,7 @@ class Votes:
 
 def verdict(members: list[VoteNode], us: VoteNode, *, current: int = 0, allow_decrease: bool = True) -> tuple[int, int]:
     rules: dict[str, Any] = {"device_votes": 0, "two_node": False, "max_expected": 0}
-    return calculate(members, us, current=current, allow_decrease=allow_decrease, **rules)
+    return calculate_quorum(members, us, current=current, allow_decrease=allow_decrease, **rules)
 
 
 @pytest.mark.parametrize(("votes", "quorum"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (7, 4), (8, 5)])

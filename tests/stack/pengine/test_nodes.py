@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from hashell.stack.pengine.hashorder import iteration_order, string_hash
 from hashell.stack.pengine.kinds import INF
-from hashell.stack.pengine.nodes import compare_capacity, name_key, node_ok, single, sort_entries
+from hashell.stack.pengine.nodes import compare_capacity, is_node_available, name_key, sort_entries, to_single_precision
 from hashell.stack.pengine.state import Node, ScoredNode
 
 
@@ -65,21 +65,21 @@ def test_values_that_are_no_numbers_are_less_than_any_number() -> None:
 @pytest.mark.parametrize("flag", ["shutdown", "unclean", "standby", "maintenance"])
 def test_what_makes_a_node_unavailable(flag: str) -> None:
     one = node("a")
-    assert node_ok(one)
+    assert is_node_available(one)
     setattr(one, flag, True)
-    assert not node_ok(one)
+    assert not is_node_available(one)
 
 
 def test_pending_nodes_count_as_available() -> None:
     one = node("a")
     one.pending = True
-    assert node_ok(one)
+    assert is_node_available(one)
 
 
 def test_single_precision() -> None:
-    assert single(0.1) != 0.1
-    assert single(single(0.1) * 1000) == pytest.approx(100, abs=1e-4)
-    assert single(0.5) == 0.5
+    assert to_single_precision(0.1) != 0.1
+    assert to_single_precision(to_single_precision(0.1) * 1000) == pytest.approx(100, abs=1e-4)
+    assert to_single_precision(0.5) == 0.5
 
 
 def test_string_hash_is_signed_and_never_small() -> None:

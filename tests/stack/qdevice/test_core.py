@@ -10,7 +10,17 @@ from hypothesis import strategies as st
 
 from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.qdevice import messages as m
-from hashell.stack.qdevice.core import Cast, Close, Connect, Examine, Qdevice, QdeviceConfig, Secure, Send, State
+from hashell.stack.qdevice.core import (
+    CastVote,
+    Close,
+    Connect,
+    Qdevice,
+    QdeviceConfig,
+    RunHeuristics,
+    Send,
+    StartTls,
+    State,
+)
 from hashell.stack.qdevice.messages import Heuristics, Kind, ListType, Option, Vote
 
 CONFIG = QdeviceConfig("lab", 1, "10.0.0.9", tls="off")
@@ -18,7 +28,7 @@ RING = (1, 9)
 U32 = 4
 
 
-def sent(effects: list[Effect]) -> list[m.Received]:
+def sent(effects: list[Effect]) -> list[m.QnetdMessage]:
     buffer = bytearray(b"".join(e.data for e in effects if isinstance(e, Send)))
     found = []
     while (message := m.decode(buffer)) is not None:
@@ -27,8 +37,8 @@ def sent(effects: list[Effect]) -> list[m.Received]:
     return found
 
 
-def casts(effects: list[Effect]) -> list[Cast]:
-    return [e for e in effects if isinstance(e, Cast)]
+def casts(effects: list[Effect]) -> list[CastVote]:
+    return [e for e in effects if isinstance(e, CastVote)]
 
 
 def reply(kind: Kind, *pairs: tuple[int, bytes]) -> bytes:
@@ -68,10 +78,10 @@ def running(config: QdeviceConfig = CONFIG) -> Qdevice:
 def test_the_server_decides_and_hears_back() -> None:
     device = running()
     effects = device.data(vote(Kind.VOTE_INFO, Vote.ACK))
-    assert casts(effects) == [Cast(True, RING)]
+    assert casts(effects) == [CastVote(True, RING)]
     assert [x.kind for x in sent(effects)] == [Kind.VOTE_INFO_REPLY]
-    assert casts(device.timer("vote", 0.0)) == [Cast(True, RING)]
-    assert casts(device.data(vote(Kind.VOTE_INFO, Vote.NACK))) == [Cast(False, RING)]
+    assert casts(device.timer("vote", 0.0)) == [CastVote(True, RING)]
+    assert casts(device.data(vote(Kind.VOTE_INFO, Vote.NACK))) == [CastVote(False, RING)]
 
 
 def test_a_vote_for_an_old_ring_is_not_cast() -> None:
@@ -85,16 +95,16 @@ def test_a_new_ring_waits_for_a_new_vote() -> None:
     effects = device.nodelist((1, 13), (1,))
     assert casts(effects) == [] and device.vote is None
     assert sent(effects)[0].ring() == (1, 13)
-    assert casts(device.data(vote(Kind.VOTE_INFO, Vote.ACK, (1, 13)))) == [Cast(True, (1, 13))]
+    assert casts(device.data(vote(Kind.VOTE_INFO, Vote.ACK, (1, 13)))) == [CastVote(True, (1, 13))]
 
 
 def test_without_the_server_the_vote_is_no_at_once() -> None:
     device = running()
     device.data(vote(Kind.VOTE_INFO, Vote.ACK))
     effects = device.closed("it closed the connection")
-    assert casts(effects) == [Cast(False, RING)]
+    assert casts(effects) == [CastVote(False, RING)]
     assert SetTimer("reconnect", 2.0) in effects
-    assert casts(device.nodelist((1, 13), (1,))) == [Cast(False, (1, 13))]
+    assert casts(device.nodelist((1, 13), (1,))) == [CastVote(False, (1, 13))]
     assert isinstance(device.timer("reconnect", 0.0)[0], Connect)
     device.check_invariants()
 
@@ -125,7 +135,7 @@ def test_tls(wanted: str, offered: int, state: State) -> None:
     device.connected()
     effects = device.data(reply(Kind.PREINIT_REPLY, (Option.TLS_SUPPORTED, number(offered))))
     assert device.state is state
-    assert any(isinstance(e, Secure) for e in effects) == (state is State.SECURING)
+    assert any(isinstance(e, StartTls) for e in effects) == (state is State.SECURING)
 
 
 @pytest.mark.parametrize("kind", Kind)
@@ -140,7 +150,7 @@ def test_absurd_numbers_of_the_server_leave_a_device_that_votes(kind: Kind, valu
             device.connected()
             device.data(reply(Kind.PREINIT_REPLY, (Option.TLS_SUPPORTED, number(0))))
             device.data(reply(Kind.INIT_REPLY, (Option.ERROR, number(0, 2))))
-        assert casts(device.data(vote(Kind.VOTE_INFO, Vote.ACK))) == [Cast(True, RING)]
+        assert casts(device.data(vote(Kind.VOTE_INFO, Vote.ACK))) == [CastVote(True, RING)]
 
 
 def test_messages_are_those_of_the_original() -> None:
@@ -163,8 +173,8 @@ def test_no_bytes_do_harm(pieces: list[bytes]) -> None:
             return
 
 
-def examinations(effects: list[Effect]) -> list[Examine]:
-    return [e for e in effects if isinstance(e, Examine)]
+def examinations(effects: list[Effect]) -> list[RunHeuristics]:
+    return [e for e in effects if isinstance(e, RunHeuristics)]
 
 
 def heuristics_in(effects: list[Effect]) -> list[tuple[int, int | None]]:
@@ -176,7 +186,7 @@ def heuristics_in(effects: list[Effect]) -> list[tuple[int, int | None]]:
     ]
 
 
-def with_heuristics(mode: str) -> tuple[Qdevice, Examine]:
+def with_heuristics(mode: str) -> tuple[Qdevice, RunHeuristics]:
     """A device that the server has let in, and the examination that it asks for before it tells of the ring."""
     device = Qdevice(replace(CONFIG, heuristics=mode))
     device.configuration((1, 2))
@@ -192,23 +202,23 @@ def with_heuristics(mode: str) -> tuple[Qdevice, Examine]:
 def test_a_ring_is_told_with_the_verdict_of_the_heuristics() -> None:
     device, first = with_heuristics("sync")
     assert first.seconds == CONFIG.heuristics_sync_timeout
-    assert heuristics_in(device.examined(first.number, True)) == [(Kind.NODE_LIST, Heuristics.PASS)]
+    assert heuristics_in(device.heuristics_finished(first.number, True)) == [(Kind.NODE_LIST, Heuristics.PASS)]
     ask = examinations(device.nodelist((1, 10), (1,)))[0]
-    assert device.examined(first.number, True) == [], "the verdict of an earlier examination"
-    effects = device.examined(ask.number, False)
+    assert device.heuristics_finished(first.number, True) == [], "the verdict of an earlier examination"
+    effects = device.heuristics_finished(ask.number, False)
     assert heuristics_in(effects) == [(Kind.NODE_LIST, Heuristics.FAIL)]
     assert not [e for e in effects if isinstance(e, SetTimer) and e.name == "heuristics"]
 
 
 def test_regular_heuristics_tell_of_a_change_only() -> None:
     device, first = with_heuristics("on")
-    effects = device.examined(first.number, True)
+    effects = device.heuristics_finished(first.number, True)
     assert SetTimer("heuristics", CONFIG.heuristics_interval) in effects
     again = examinations(device.timer("heuristics", 0.0))[0]
     assert again.seconds == CONFIG.heuristics_timeout
-    assert heuristics_in(device.examined(again.number, True)) == []
+    assert heuristics_in(device.heuristics_finished(again.number, True)) == []
     again = examinations(device.timer("heuristics", 0.0))[0]
-    assert heuristics_in(device.examined(again.number, False)) == [(Kind.HEURISTICS_CHANGE, Heuristics.FAIL)]
+    assert heuristics_in(device.heuristics_finished(again.number, False)) == [(Kind.HEURISTICS_CHANGE, Heuristics.FAIL)]
 
 
 def test_without_heuristics_nothing_is_run() -> None:

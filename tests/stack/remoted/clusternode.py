@@ -13,7 +13,7 @@ from hashell.model.xmltext import compact, parse
 from hashell.settings import NodeSettings
 from hashell.stack.remoted.daemon import RemoteNodeDaemon
 from hashell.stack.wire.remote.credentials import Credentials
-from hashell.stack.wire.remote.messages import REPLY, REQUEST, kind_of, marked, number_of
+from hashell.stack.wire.remote.messages import REPLY, REQUEST, kind_of, number_of, with_remote_header
 from hashell.stack.wire.remote.stream import RemoteStream
 from tests.patience import DEADLINE
 
@@ -79,7 +79,7 @@ class ClusterNode:
 
     def send(self, element: etree._Element) -> int:
         self._number += 1
-        self.stream.send(marked(element, REQUEST, self._number))
+        self.stream.send(with_remote_header(element, REQUEST, self._number))
         return self._number
 
     async def ask(self, text: str) -> etree._Element:

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from hashell.stack.interpreter import with_our_code
+from hashell.stack.interpreter import with_hashell_pythonpath
 from hashell.stack.remoted import firstprocess
 
 SETTINGS = """# for this host
@@ -58,7 +58,7 @@ sys.exit(stay(run))
 
 def begin(word: str) -> subprocess.Popen[str]:
     words = [sys.executable, "-c", PROGRAM, word]
-    return subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=with_our_code(os.environ))
+    return subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=with_hashell_pythonpath(os.environ))
 
 
 @pytest.mark.parametrize(("word", "code"), [("0", 0), ("100", 100), ("killed", 128 + signal.SIGKILL)])

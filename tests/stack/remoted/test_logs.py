@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.logfile import LineFormatter, LogFile
-from hashell.stack.remoted.logs import log_as_told
+from hashell.stack.remoted.logs import configure_logging
 
 
 def logger(folder: Path) -> logging.Logger:
@@ -45,7 +45,7 @@ def test_a_log_goes_where_it_is_wanted(
     found = logger(tmp_path)
     if settings.get("PCMK_logfile", "none") != "none":
         settings = {**settings, "PCMK_logfile": str(tmp_path / settings["PCMK_logfile"])}
-    log_as_told(settings, found)
+    configure_logging(settings, found)
     write(found)
     files = [path.read_text() if path.exists() else "" for path in (tmp_path / "usual.log", tmp_path / "other.log")]
     assert (*files, capsys.readouterr().err) == (usual, other, shown)

@@ -7,12 +7,14 @@ import subprocess
 
 import pytest
 
-from hashell.stack.interpreter import python_command, with_our_code
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 
 def say(module: str, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:
     command = [*python_command(module), *words]
-    return subprocess.run(command, capture_output=True, text=True, env={**with_our_code(os.environ), **environment})
+    return subprocess.run(
+        command, capture_output=True, text=True, env={**with_hashell_pythonpath(os.environ), **environment}
+    )
 
 
 def test_the_program_says_what_it_takes():

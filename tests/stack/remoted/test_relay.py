@@ -33,7 +33,7 @@ class Bench:
         self.sent: list[tuple[str, str]] = []
         self.relay = Relay(lambda host, element: self.sent.append((host, compact(element))))
         for host in hosts:
-            self.relay.host_came(host)
+            self.relay.add_host(host)
         self.program = Program()
         self.session = self.relay.open("attrd", self.program, 189, "root")
         self.opened = self.sent.pop()
@@ -84,9 +84,9 @@ def test_a_session_belongs_to_one_cluster_node():
     assert bench.opened[0] == "new"
     bench.ask(1)
     assert bench.say("response", "<wrong/>", host="old") == [] and not bench.program.answers
-    bench.relay.host_left("old")
+    bench.relay.remove_host("old")
     assert not bench.program.closed
-    bench.relay.host_left("new")
+    bench.relay.remove_host("new")
     assert bench.program.closed and not bench.relay.host
     assert bench.ask(2) == []
 

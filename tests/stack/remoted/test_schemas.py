@@ -33,7 +33,7 @@ def test_the_folder_has_what_came_last(tmp_path):
 def test_the_cluster_is_asked_and_its_answer_taken():
     sent, files = [], []
     relay = Relay(lambda _host, element: sent.append(compact(element)))
-    relay.host_came("node1")
+    relay.add_host("node1")
     SchemaRequest(relay, "pacemaker-4.0", 40, files.append)
     session = parse(sent[0]).get("lrmd_ipc_session")
 

@@ -26,7 +26,7 @@ def test_the_watchdog_must_be_there_and_faster(tmp_path, monkeypatch, told, proc
         pid_file.write_text("77\n")
         monkeypatch.setattr(watchdog, "process_facts", lambda pid: (process, 1) if pid == 77 else ("", 0))
     request = parse(f'<lrmd_command><lrmd_calldata><lrmd_op lrmd_watchdog="{told}"/></lrmd_calldata></lrmd_command>')
-    assert watchdog.guards(request, {"SBD_WATCHDOG_TIMEOUT": timeout}, pid_file) is good
+    assert watchdog.is_watchdog_sufficient(request, {"SBD_WATCHDOG_TIMEOUT": timeout}, pid_file) is good
 
 
 @pytest.mark.parametrize("environment", [{}, {"SBD_OPTS": "-1 30"}, {"SBD_WATCHDOG_DEV": "/dev/null"}])
@@ -34,4 +34,6 @@ def test_the_default_timeout_is_not_assumed(tmp_path, monkeypatch, environment):
     (tmp_path / "sbd.pid").write_text("77\n")
     monkeypatch.setattr(watchdog, "process_facts", lambda pid: ("sbd", 1))
     monkeypatch.setattr("hashell.stack.envfiles.DIRECTORIES", (tmp_path,))
-    assert not watchdog.guards(parse('<lrmd_op lrmd_watchdog="10s"/>'), environment, tmp_path / "sbd.pid")
+    assert not watchdog.is_watchdog_sufficient(
+        parse('<lrmd_op lrmd_watchdog="10s"/>'), environment, tmp_path / "sbd.pid"
+    )

@@ -28,8 +28,8 @@ from hashell.stack.effects import (
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.devices import DeviceSpec
 from hashell.stack.stonithd.marks import Process
-from hashell.stack.stonithd.moment import Moment
-from hashell.stack.stonithd.selffencing import KeepTold
+from hashell.stack.stonithd.moment import InputContext
+from hashell.stack.stonithd.selffencing import SaveWatchdogTimeouts
 
 GOOD = FenceResult(0, ExecStatus.DONE)
 BAD = FenceResult(1, ExecStatus.ERROR, "agent says no")
@@ -78,8 +78,8 @@ class Bus:
             self.cores[name].nodes.update_from_membership(dict(enumerate(names, 1)))
             self.apply(name, self.cores[name].members(names, names, [], self.at()))
 
-    def at(self) -> Moment:
-        return Moment(self.now, self.epoch + self.now, f"op-{next(self.ids)}", 7)
+    def at(self) -> InputContext:
+        return InputContext(self.now, self.epoch + self.now, f"op-{next(self.ids)}", 7)
 
     def later(self, seconds: float, action: Callable[[], None]) -> int:
         number = next(self.order)
@@ -138,7 +138,7 @@ class Bus:
                 self.answers.setdefault(client, []).append(etree.Element("ack", status=str(status)))
             case LogLine(level, text):
                 self.log.append(f"{node} {level} {text}")
-            case KeepTold(told):
+            case SaveWatchdogTimeouts(told):
                 self.kept[node] = told
             case _:
                 raise AssertionError(effect)

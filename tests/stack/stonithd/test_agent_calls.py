@@ -113,9 +113,9 @@ def test_relayed_and_merged_requests_get_a_timeout_that_includes_the_delay(node:
 def test_a_level_is_completed_although_the_node_returns_during_a_later_delay() -> None:
     """Otherwise one of its power supplies would stay off."""
     bus = Recorder("AB", A="", B="pcmk_delay_base=20")
-    bus.cores["n1"].hear_ring(["n1", "n2"])
+    bus.cores["n1"].set_membership(["n1", "n2"])
     bus.tool = bus.client("n1", "pacemaker-controld")
-    bus.later(5, lambda: bus.cores["n1"].hear_ring(["n1", "n2", "n3"]))
+    bus.later(5, lambda: bus.cores["n1"].set_membership(["n1", "n2", "n3"]))
     assert bus.request() == OK and bus.calls == ["A off 0", "B off 20", "A on 20", "B on 20"]
 
 

@@ -247,7 +247,7 @@ def test_confirmation_by_a_human() -> None:
 def test_a_node_that_runs_is_not_confirmed_to_be_off(target: str) -> None:
     """Its own fencer's, another's, and one of which only the ring daemon is heard. Nobody else hears of it."""
     bus = Bus("n1", "n2")
-    bus.cores["n1"].hear_ring(["n1", "n2", "n3"])
+    bus.cores["n1"].set_membership(["n1", "n2", "n3"])
     client, other = bus.client("n1"), bus.client("n2")
     bus.fence(client, target, options=4106, timeout=0)
     bus.run()
@@ -431,7 +431,7 @@ def test_malformed_requests() -> None:
 def test_a_confirmation_counts_for_those_who_hear_later_that_the_node_left_the_ring() -> None:
     """The ring's news and the group's messages come on two ways; who confirmed had heard both."""
     bus = Bus("n1", "n2")
-    bus.cores["n2"].hear_ring(["n1", "n2", "n3"])
+    bus.cores["n2"].set_membership(["n1", "n2", "n3"])
     client, other = bus.client("n1"), bus.client("n2")
     bus.fence(client, "n3", options=4106, timeout=0)
     bus.run()
@@ -476,13 +476,13 @@ def test_a_node_lost_by_its_fencing_is_not_fenced_again_for_that() -> None:
     """Its cluster had thought better of it: it was back when the order was carried out, and its loss is a new one."""
     bus = Bus("n1", "n2", "n3")
     fencer = bus.cores["n1"]
-    fencer.hear_ring(["n1", "n2", "n3"])
+    fencer.set_membership(["n1", "n2", "n3"])
     bus.device("n2", "F")
     bus.behaviour = lambda node, o: (5, GOOD)
     client = bus.client("n1")
     bus.fence(client, "n3", "reboot")
     bus.run(2)
-    fencer.hear_ring(["n1", "n2"])
+    fencer.set_membership(["n1", "n2"])
     bus.fence(client, "n3", "reboot")
     bus.run()
     assert len(bus.fencing_runs()) == 1
@@ -494,7 +494,7 @@ def test_a_loss_that_may_be_another_one_is_fenced(came_back: bool) -> None:
     """The node is in the ring, as far as is known, or it was there again since the order was given."""
     bus = Bus("n1", "n2", "n3")
     fencer = bus.cores["n1"]
-    fencer.hear_ring(["n1", "n2", "n3"])
+    fencer.set_membership(["n1", "n2", "n3"])
     bus.device("n2", "F")
     bus.behaviour = lambda node, o: (5, GOOD)
     client = bus.client("n1")
@@ -502,7 +502,7 @@ def test_a_loss_that_may_be_another_one_is_fenced(came_back: bool) -> None:
     bus.run(2)
     if came_back:
         for ring in (["n1", "n2"], ["n1", "n2", "n3"], ["n1", "n2"]):
-            fencer.hear_ring(ring)
+            fencer.set_membership(ring)
     for _ in range(4 if came_back else 1):  # whoever asks again for the same loss has it covered by one fencing
         bus.fence(client, "n3", "reboot")
         bus.run(1)
@@ -515,16 +515,16 @@ def test_who_hears_of_a_fencing_is_told_of_a_loss_that_it_does_not_cover(back: s
     """The device was slow. Whoever is the DC by then would start elsewhere what runs on the node since it was back."""
     bus = Bus("n1", "n2", "n3")
     fencer = bus.cores["n2"]
-    fencer.hear_ring(["n1", "n2"])
+    fencer.set_membership(["n1", "n2"])
     bus.device("n1", "F")
     bus.behaviour = lambda node, o: (5, GOOD)
     bus.fence(bus.client("n1"), "n3", "reboot")
     other = bus.client("n2")
     bus.run(2)
     if back:
-        fencer.hear_ring(["n1", "n2", "n3"])
+        fencer.set_membership(["n1", "n2", "n3"])
     if back == "for a moment":
-        fencer.hear_ring(["n1", "n2"])
+        fencer.set_membership(["n1", "n2"])
     bus.run()
     (told,) = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
     assert any(element.get(BACK_SINCE) for element in told.iter()) is bool(back)
@@ -563,20 +563,20 @@ def test_a_node_that_was_frozen_when_it_was_to_be_fenced_is_fenced_once(frozen: 
     def away() -> None:
         for name in ("n1", "n2"):
             bus.apply(name, bus.cores[name].members(["n1", "n2"], [], ["n3"], bus.at()))
-            bus.cores[name].hear_ring(["n1", "n2"])
+            bus.cores[name].set_membership(["n1", "n2"])
 
     for core in bus.cores.values():
-        core.hear_ring(["n1", "n2", "n3"])
+        core.set_membership(["n1", "n2", "n3"])
     away()
     bus.fence(client, "n3", "reboot")
     bus.run(1.3)
     for name in ("n1", "n2"):
         core, everybody = bus.cores[name], ["n1", "n2", "n3"]
         if ring_first:
-            core.hear_ring(everybody)
+            core.set_membership(everybody)
         bus.apply(name, core.members(everybody, ["n3"], [], bus.at(), ["n3"] if frozen else []))
         if not ring_first:
-            core.hear_ring(everybody)
+            core.set_membership(everybody)
     bus.run(10)
     away()
     bus.fence(client, "n3", "reboot")

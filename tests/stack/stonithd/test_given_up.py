@@ -55,7 +55,7 @@ def test_a_target_that_has_given_up_is_told_that_it_was_fenced() -> None:
 
 def test_an_owner_that_was_without_quorum_gives_up_too_and_says_so() -> None:
     bus, _ = under_way(Process("n1"))
-    bus.cores["n1"].hear_ring(bus.alive, quorate=False)
+    bus.cores["n1"].set_membership(bus.alive, quorate=False)
     be_away(bus, "n4", 1.0)
     assert ends(bus) == [State.FAILED] * 4
 

@@ -10,7 +10,7 @@ from hashell.model.xmltext import parse
 from hashell.stack.effects import SendPeer
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.historysync import broadcast_message
-from hashell.stack.stonithd.needless import BACK
+from hashell.stack.stonithd.needless import TARGET_REJOINED
 from hashell.stack.wire.stonithd.operation import FenceOp, State
 from tests.stack.stonithd.bus import BAD, GOOD, Bus, status
 
@@ -22,7 +22,7 @@ def cluster(*, seconds: float = 1.0, member: bool = True) -> Bus:
     """Three nodes; n2 has the device."""
     bus = Bus(*ALL)
     for core in bus.cores.values():
-        core.hear_ring(ALL)
+        core.set_membership(ALL)
         core.nodeids.update({name: name[1:] if member else name for name in ALL})
     bus.device("n2", "F")
     bus.behaviour = lambda node, options: (seconds, GOOD)
@@ -32,14 +32,14 @@ def cluster(*, seconds: float = 1.0, member: bool = True) -> Bus:
 def lose(bus: Bus, node: str = "n3") -> None:
     bus.kill(node)
     for name in bus.alive:
-        bus.cores[name].hear_ring(bus.alive)
+        bus.cores[name].set_membership(bus.alive)
 
 
 def come_back(bus: Bus, node: str = "n3") -> None:
     bus.cores[node] = Fencer(node)
     bus.alive.append(node)
     for name in bus.alive:
-        bus.cores[name].hear_ring(bus.alive)
+        bus.cores[name].set_membership(bus.alive)
         joined = list(bus.alive) if name == node else [node]
         bus.apply(name, bus.cores[name].members(list(bus.alive), joined, [], bus.at()))
     bus.run(0.1)
@@ -133,7 +133,7 @@ def test_the_next_dc_does_not_repeat_what_the_last_one_had_done() -> None:
     """The fencing has succeeded, and whoever asked for it is gone before he heard of that."""
     bus = Bus(*ALL, "n4")
     for core in bus.cores.values():
-        core.hear_ring([*ALL, "n4"])
+        core.set_membership([*ALL, "n4"])
         core.nodeids.update({name: name[1:] for name in bus.cores})
     bus.device("n2", "F")
     bus.behaviour = lambda node, options: (5, GOOD)
@@ -161,8 +161,8 @@ def test_what_may_be_needed_is_done(why: str) -> None:
         lose(bus)
     elif why == "no quorum meanwhile":
         for name in LEFT:
-            bus.cores[name].hear_ring(LEFT, quorate=False)
-            bus.cores[name].hear_ring(LEFT)
+            bus.cores[name].set_membership(LEFT, quorate=False)
+            bus.cores[name].set_membership(LEFT)
     elif why == "long ago":
         bus.now += 600
     elif why == "nobody counted":
@@ -185,13 +185,13 @@ def test_who_has_not_heard_all_counts_on_no_fencing(late: str) -> None:
     bus.run(1)
     for name in LEFT:
         if late == "quorum":
-            bus.cores[name].hear_ring(LEFT, quorate=False)
+            bus.cores[name].set_membership(LEFT, quorate=False)
         else:
             bus.apply(name, bus.cores[name].members(ALL, ["n3"], [], bus.at()))
             bus.apply(name, bus.cores[name].members(LEFT, [], ["n3"], bus.at()))
     bus.run(5)
     for name in LEFT:
-        bus.cores[name].hear_ring(LEFT)
+        bus.cores[name].set_membership(LEFT)
     bus.fence(controller, "n3", "reboot")
     bus.run()
     assert len(bus.fencing_runs()) == 2
@@ -233,11 +233,11 @@ def test_a_split_that_heals_before_the_delay_is_over_kills_nobody() -> None:
     bus.device("n2", "F", pcmk_delay_base="20")
     controller = bus.client("n1", "crmd")
     for name in LEFT:
-        bus.cores[name].hear_ring(LEFT)
+        bus.cores[name].set_membership(LEFT)
     bus.fence(controller, "n3", "reboot")
     bus.run(5)
     for name in LEFT:
-        bus.cores[name].hear_ring(ALL)
+        bus.cores[name].set_membership(ALL)
         bus.apply(name, bus.cores[name].members(ALL, ["n3"], [], bus.at(), ["n3"]))
     bus.run()
     assert not bus.fencing_runs() and status(bus.result(controller)) != ("0", "0")
@@ -276,7 +276,7 @@ def test_a_needless_fencing_does_not_come_back_with_a_history_that_was_on_its_wa
     """The node's return ends the fencing, and has histories told: both at once."""
     bus = cluster()
     op = FenceOp("x", "n3", "reboot", "n1", client_name="crmd.1")
-    over = replace(op, state=State.FAILED, outcome=BACK)
+    over = replace(op, state=State.FAILED, outcome=TARGET_REJOINED)
     for name in LEFT:
         bus.cores[name].history.drop(over)
     if not ended:

@@ -191,9 +191,9 @@ def test_its_reset_is_told_before_it_can_be_given_services() -> None:
 def test_beside_pacemaker_a_node_without_watchdog_leaves() -> None:
     selves = SelfFencing("n1", {})
     selves.waiting_ms, selves.have_watchdog = 10_000, True
-    selves.greeted("n2", SelfFencing("n2", {}).greeting())
+    selves.record_greeting("n2", SelfFencing("n2", {}).greeting())
     assert not selves.must_leave(["n1", "n2"], 0, guarded=False) and not selves.must_leave(["n1"], 100, guarded=False)
-    selves.greeted("n3", etree.Element("stonith_command", st_op="poke"))
+    selves.record_greeting("n3", etree.Element("stonith_command", st_op="poke"))
     members = ["n1", "n2", "n3"]
     assert not selves.must_leave(members, 100, guarded=False)
     assert not selves.must_leave(members, 105, guarded=True)
@@ -210,7 +210,7 @@ def test_the_core_says_so() -> None:
     assert core.watchdog(0, bus.at(), guarded=False) == []
     bus.now += 10
     assert core.watchdog(0, bus.at(), guarded=False) == [MustLeave()]
-    core.hear_ring(["n1", "n3"], quorate=False)
+    core.set_membership(["n1", "n3"], quorate=False)
     assert core.watchdog(0, bus.at(), guarded=False) == [], "a watchdog of our own is armed with the majority only"
 
 
@@ -234,23 +234,23 @@ def test_what_the_configuration_says(resource: str, only: frozenset[str] | None)
 def test_a_fencer_that_comes_later_hears_what_lost_nodes_had_said() -> None:
     """Else a machine without a watchdog would be taken for reset as soon as the others were restarted."""
     early, late, lost = SelfFencing("n1", {}), SelfFencing("n2", {}), SelfFencing("n3", {})
-    early.greeted("n3", lost.greeting())
-    early.greeted("n4", etree.Element("stonith_command", st_op="poke"))
+    early.record_greeting("n3", lost.greeting())
+    early.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
     late.waiting_ms, late.have_watchdog = 10_000, True
     assert not late.does("n3", member=True)[0], "nobody knows"
-    late.greeted("n4", etree.Element("stonith_command", st_op="poke"))
-    late.greeted("n1", early.greeting())
+    late.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
+    late.record_greeting("n1", early.greeting())
     assert not late.does("n3", member=True)[0] and late.does("n4", member=True)[0]
     lost.resets_in = 5000
-    late.greeted("n3", lost.greeting())
-    late.greeted("n1", early.greeting())
+    late.record_greeting("n3", lost.greeting())
+    late.record_greeting("n1", early.greeting())
     assert late.does("n3", member=True)[0], "its own word counts more"
 
 
 def test_beside_pacemaker_a_watchdog_that_waits_longer_than_the_others_is_none() -> None:
     selves = SelfFencing("n1", {})
     selves.waiting_ms, selves.have_watchdog, selves.resets_in = 4000, True, 5000
-    selves.greeted("n2", etree.Element("stonith_command", st_op="poke"))
+    selves.record_greeting("n2", etree.Element("stonith_command", st_op="poke"))
     assert not selves.must_leave(["n1", "n2"], 0, guarded=True)
     assert selves.must_leave(["n1", "n2"], 10, guarded=True)
     selves.resets_in = 4000
@@ -282,7 +282,7 @@ def test_former_timeouts_count_until_an_isolated_node_has_run_through_them():
 def test_a_target_that_stays_in_the_membership_is_not_reported_as_fenced():
     """Its fencer has died, so it never gets the order, and it keeps feeding its watchdog."""
     bus = cluster(*NAMES)
-    bus.cores["n1"].hear_ring(NAMES)
+    bus.cores["n1"].set_membership(NAMES)
     bus.kill("n3")
     assert waited(bus)[1] != ("0", "0")
 
@@ -291,7 +291,7 @@ def test_a_partition_without_quorum_cannot_fence_by_watchdog():
     bus = cluster(*NAMES)
     bus.kill("n2")
     bus.kill("n3")
-    bus.cores["n1"].hear_ring(["n1"], quorate=False)
+    bus.cores["n1"].set_membership(["n1"], quorate=False)
     assert waited(bus)[1] != ("0", "0")
 
 
@@ -299,12 +299,12 @@ def test_a_partition_without_quorum_cannot_fence_by_watchdog():
 def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(members, quorate):
     bus = cluster(*NAMES)
     fencer, client = bus.cores["n1"], bus.client("n1")
-    fencer.hear_ring(members, quorate=quorate)
+    fencer.set_membership(members, quorate=quorate)
     bus.kill("n3")
     bus.fence(client, "n3", "reboot")
     bus.run(12)
     excluded = bus.now
-    bus.apply("n1", fencer.hear_ring(["n1", "n2"]))
+    bus.apply("n1", fencer.set_membership(["n1", "n2"]))
     bus.run()
     assert bus.now - excluded == pytest.approx(14, abs=0.1) and status(bus.result(client)) == ("0", "0")
 
@@ -317,4 +317,4 @@ def test_a_pacemaker_node_is_assumed_to_have_our_watchdog_timeout():
 
 @pytest.mark.parametrize(("before", "booted"), [("a@boot1", True), ("a@boot2", False), ("a", True)])
 def test_a_restart_of_hashelld_is_not_a_reset(before, booted):
-    assert Process("b@boot2").came_after(before) == booted
+    assert Process("b@boot2").has_rebooted_since(before) == booted

@@ -43,7 +43,7 @@ def test_a_node_that_is_half_off_is_switched_off_and_on() -> None:
     bus.fence(bus.client("n1", "crmd"), "n3", "reboot")
     bus.run(2)
     for name in LEFT:
-        bus.cores[name].hear_ring(ALL)
+        bus.cores[name].set_membership(ALL)
     bus.run()
     assert [o["tag"] + o["action"] for _, o in bus.runs] == ["Aoff", "Boff", "Aon", "Bon"]
 
@@ -73,7 +73,7 @@ def test_a_user_who_has_joined_the_cluster_gets_his_reboot_when_the_node_is_back
     bus.fence(user, "n3", "reboot")
     bus.run(5)
     for name in LEFT:
-        bus.cores[name].hear_ring(ALL)
+        bus.cores[name].set_membership(ALL)
     bus.run()
     assert status(bus.result(controller)) != ("0", "0")
     assert status(bus.result(user)) == ("0", "0") and len(bus.fencing_runs()) == 1

@@ -20,9 +20,9 @@ from hashell.stack.supervisor.core import (
     Kill,
     Panic,
     Phase,
+    ReportState,
     Spawn,
     Supervisor,
-    TellState,
     Terminate,
 )
 
@@ -56,7 +56,7 @@ class Node:
                     self.log.append(f"finish {code}")
                 case Panic():
                     self.log.append("panic")
-                case TellState(state):
+                case ReportState(state):
                     self.state = state
                 case SetTimer(name, seconds):
                     self.timers[name] = self.now + seconds
@@ -362,7 +362,7 @@ def test_what_half_a_turn_left_out_is_made_up_for():
     def mend(*gone: str) -> None:
         pids = {name: child.pid or 7 for name, child in node.core.children.items() if name not in gone}
         node.log.clear()
-        node.apply(node.core.mend(pids))
+        node.apply(node.core.reconcile(pids))
         node.core.check_invariants()
 
     mend("crmd")  # its end was never told

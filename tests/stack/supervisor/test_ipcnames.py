@@ -77,12 +77,12 @@ def test_a_daemon_keeps_no_name_but_its_own(settings: NodeSettings) -> None:
 async def test_clients_of_a_daemon_that_does_not_run_are_told_so(settings: NodeSettings) -> None:
     names, selector = HeldNames(settings, SPECS[:1]), selectors.DefaultSelector()
     names.take()
-    names.turn_away("cib", selector)
+    names.reject_clients("cib", selector)
     assert not selector.get_map(), "nobody can have connected yet"
     server = PacemakerServer(replace(settings, listeners=names.keep_only("cib")), "cib_rw", on_request=lambda *_: None)
     await server.start()
     await server.close()
-    names.turn_away("cib", selector)
+    names.reject_clients("cib", selector)
     connecting = asyncio.create_task(PacemakerClient(settings, "cib_rw").connect())
     for key, _events in await asyncio.to_thread(selector.select, PATIENCE):
         key.data()

@@ -263,4 +263,4 @@ def test_a_daemon_tells_its_last_words_and_what_it_ended_of():
         for name in blamed:
             _blame(write, name)
         os.close(write)
-        assert process._take_words("cib") == (words, blamed)
+        assert process._read_exit_report("cib") == (words, blamed)

@@ -25,7 +25,7 @@ class Sbd:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.pid = 77
         monkeypatch.setattr(sbd, "process", lambda: self.pid)
-        monkeypatch.setattr(sbd, "end_without_disk", self.end)
+        monkeypatch.setattr(sbd, "stop_if_diskless", self.end)
 
     def end(self) -> None:
         self.pid = 0

@@ -14,11 +14,11 @@ import pytest
 
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.core import DAEMONS
-from hashell.stack.supervisor.questions import Questions
-from hashell.stack.supervisor.silence import PATIENCE, PERIOD
+from hashell.stack.supervisor.questions import LivenessChecks
+from hashell.stack.supervisor.silence import HANG_TIMEOUT, PERIOD
 from hashell.stack.wire.ipc.frame import abstract_address
 
-ROUNDS = round(PATIENCE / PERIOD)
+ROUNDS = round(HANG_TIMEOUT / PERIOD)
 NAMES = ("cib", "crmd")
 
 
@@ -29,7 +29,7 @@ class Node:
         settings = EmbeddedCluster(base, 1).node_settings("node1")
         specs = [spec for spec in DAEMONS if spec.name in NAMES]
         self.selector = selectors.DefaultSelector()
-        self.questions = Questions(settings, specs, self.selector, lambda: None)
+        self.questions = LivenessChecks(settings, specs, self.selector, lambda: None)
         self.listeners = {spec.name: socket.socket(socket.AF_UNIX) for spec in specs}
         self.processes = {name: subprocess.Popen(["sleep", "600"]) for name in NAMES}
         for spec in specs:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from hashell.stack.watchdog.core import Keeper
+from hashell.stack.watchdog.core import FeedPolicy
 
 
-def look(keeper: Keeper, asked: float, *, well: bool = True, took: float = 0.1) -> bool:
-    return keeper.looked(well=well, asked=asked, now=asked + took)
+def look(keeper: FeedPolicy, asked: float, *, well: bool = True, took: float = 0.1) -> bool:
+    return keeper.record_check(well=well, asked=asked, now=asked + took)
 
 
 def test_it_is_armed_by_the_first_good_look() -> None:
-    keeper = Keeper(5)
+    keeper = FeedPolicy(5)
     assert not look(keeper, 0, well=False) and not keeper.armed
     assert look(keeper, 1) and keeper.armed
     assert not look(keeper, 2, well=False)
@@ -18,13 +18,13 @@ def test_it_is_armed_by_the_first_good_look() -> None:
 
 
 def test_late_answers_do_not_count() -> None:
-    keeper = Keeper(5)
+    keeper = FeedPolicy(5)
     assert not look(keeper, 0, took=2.6) and not keeper.armed
     assert look(keeper, 3, took=2.4)
 
 
 def test_after_a_pause_the_first_answer_may_be_of_before() -> None:
-    keeper = Keeper(5)
+    keeper = FeedPolicy(5)
     assert look(keeper, 0) and look(keeper, 1)
     assert not look(keeper, 5)
     assert look(keeper, 6)

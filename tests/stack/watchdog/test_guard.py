@@ -10,7 +10,7 @@ import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import guard, sbd
-from hashell.stack.watchdog.guard import Guard, look
+from hashell.stack.watchdog.guard import Guard, read_protection
 
 
 @pytest.fixture
@@ -40,22 +40,22 @@ def running(tmp_path: Path) -> Iterator[dict[str, int]]:
 
 
 def test_sbd(settings: NodeSettings, running: dict[str, int]) -> None:
-    assert look(settings) == Guard()
+    assert read_protection(settings) == Guard()
     sbd.PID_FILE.write_text(f"{running['hashelld']:>10}\n")
-    assert look(settings) == Guard(), "the number is another's by now"
+    assert read_protection(settings) == Guard(), "the number is another's by now"
     sbd.PID_FILE.write_text(f"{running['sbd']:>10}\n")
-    assert look(settings) == Guard(True, 5000)
+    assert read_protection(settings) == Guard(True, 5000)
     sbd.find_settings("sbd").write_text("SBD_WATCHDOG_TIMEOUT=15\n")
-    assert look(settings) == Guard(True, 15000)
+    assert read_protection(settings) == Guard(True, 15000)
     sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
-    assert look(settings) == Guard(True, 0)
+    assert read_protection(settings) == Guard(True, 0)
 
 
 def test_our_own(settings: NodeSettings, running: dict[str, int]) -> None:
     guard.own_file(settings).write_text(f"{running['hashelld']} 4000\n")
-    assert look(settings) == Guard(True, 4000)
+    assert read_protection(settings) == Guard(True, 4000)
     guard.own_file(settings).write_text("1 4000\n")
-    assert look(settings) == Guard()
+    assert read_protection(settings) == Guard()
 
 
 def test_the_device_that_we_may_keep(settings: NodeSettings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

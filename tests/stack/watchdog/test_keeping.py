@@ -90,7 +90,7 @@ async def heard(device: int) -> bytes:
 
 async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, device: int) -> None:
     settings = NodeSettings(run_dir=tmp_path)
-    kept = keeping.WatchdogKeeping(settings)
+    kept = keeping.WatchdogManager(settings)
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     assert await heard(device) == b"\0" and await heard(device) == b"\0"
     assert guard.own_file(settings).read_text() == f"{os.getpid()} 1000\n"
@@ -115,7 +115,7 @@ async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, devi
 async def test_never_armed(tmp_path: Path, around: Surroundings, device: int, wrong: dict[str, object]) -> None:
     for name, value in wrong.items():
         setattr(around, name, value)
-    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path))
+    kept = keeping.WatchdogManager(NodeSettings(run_dir=tmp_path))
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     await around.asked.wait()
     with pytest.raises(BlockingIOError):
@@ -140,7 +140,7 @@ async def test_one_that_fails_is_relied_on_no_more(
             over.set()
 
     monkeypatch.setattr(keeping.Watchdog, "feed", feed)
-    kept = keeping.WatchdogKeeping(settings)
+    kept = keeping.WatchdogManager(settings)
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     async with asyncio.timeout(20):
         await over.wait()
@@ -164,7 +164,7 @@ async def test_a_cib_manager_that_is_not_there_yet_is_asked_again_soon(
         return there(path)
 
     monkeypatch.setattr(around, "cib", cib)
-    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path))
+    kept = keeping.WatchdogManager(NodeSettings(run_dir=tmp_path))
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     assert await heard(device) == b"\0"
     for task in tasks:
@@ -175,7 +175,7 @@ async def test_a_cib_manager_that_is_not_there_yet_is_asked_again_soon(
 @pytest.mark.parametrize("option", ["0", "4s"])
 async def test_a_changed_option_takes_effect_only_with_quorum(tmp_path, around, device, monkeypatch, option):
     monkeypatch.setattr(keeping, "_OPTION_SECONDS", 0.01)
-    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path))
+    kept = keeping.WatchdogManager(NodeSettings(run_dir=tmp_path))
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     await heard(device)
     around.flags, around.waiting = 0, option

@@ -20,7 +20,7 @@ async def test_it_is_always_fed(tmp_path: Path, around: Surroundings, monkeypatc
     monkeypatch.setattr(sbd, "PROGRAM", tmp_path / "none")
     monkeypatch.setattr(keeping, "_OPTION_SECONDS", 0.05)
     settings = NodeSettings(run_dir=tmp_path)
-    kept = keeping.WatchdogKeeping(settings)
+    kept = keeping.WatchdogManager(settings)
     with nowayout_driver(tmp_path / "device") as driver:
         async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
             tasks.create_task(kept.follow())

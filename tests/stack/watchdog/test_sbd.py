@@ -114,7 +114,7 @@ def test_only_diskless_sbd_ends_with_the_node_even_without_settings(
     node.start_sbd("", watchers)
     signalled: list[int] = []
     monkeypatch.setattr(os, "kill", lambda pid, _signal: signalled.append(pid))
-    sbd.end_without_disk()
+    sbd.stop_if_diskless()
     assert signalled == ended
 
 
@@ -122,12 +122,12 @@ def test_only_diskless_sbd_ends_with_the_node_even_without_settings(
 def test_a_crashing_pacemaker_watcher_guards_nothing(node, monkeypatch, cause):
     node.start_sbd(DISKLESS)
     settings = NodeSettings(corosync_conf=node.root / "corosync.conf")
-    assert guard.look(settings).there and not guard.obstacle(settings)
+    assert guard.read_protection(settings).there and not guard.obstacle(settings)
     if cause == "no schemas":
         (node.root / "pacemaker.rng").unlink()
     else:
         monkeypatch.setattr(time, "clock_gettime", lambda clock: 0.1)
-    found = guard.look(settings)
+    found = guard.read_protection(settings)
     assert not found.there and not found.resets_in and found.problem in guard.obstacle(settings)
 
 

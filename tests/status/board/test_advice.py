@@ -9,7 +9,7 @@ from hashell.model.xmltext import parse
 from hashell.status.board import advice
 from hashell.status.board.advice import with_warnings
 from hashell.status.board.build import build_board
-from hashell.status.board.drawn import as_file
+from hashell.status.board.drawn import mark_config_only
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of
 from hashell.status.live.reader import Reader
@@ -57,8 +57,8 @@ def test_it_is_looked_for_only_when_the_configuration_has_changed(monkeypatch: p
         looked.append(root.get("epoch"))
         return original(root)
 
-    original = advice.warnings_of
-    monkeypatch.setattr(advice, "warnings_of", counted)
+    original = advice.find_config_warnings
+    monkeypatch.setattr(advice, "find_config_warnings", counted)
     reader = Reader()
     for epoch, node in (("1", state(2)), ("1", state(2, online=False)), ("2", state(2))):
         root = parse(cib(site(together=False), states=state(1, ran("ip1")) + node))
@@ -70,7 +70,7 @@ def test_it_is_looked_for_only_when_the_configuration_has_changed(monkeypatch: p
 def test_a_drawing_tells_what_would_keep_it_from_starting() -> None:
     root = parse(cib(site(together=False), config=""))
     root.remove(root.find("status"))
-    board = as_file(with_warnings(build_board(root, now=NOW), root), root)
+    board = mark_config_only(with_warnings(build_board(root, now=NOW), root), root)
     first, second = notices_of(board)
     assert first.what == "fencing is enabled and nobody can be fenced: nothing would be started"
     assert second.subject == "web1" and problems_of(board) == []

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.status.board.beside import ask_beside
+from hashell.status.board.beside import query_daemon_state
 
 
 @pytest.mark.parametrize(("status", "silent"), [('<node_state join="member"/>', None), ("", "")])
@@ -28,5 +28,5 @@ async def test_a_dc_that_was_elected_while_it_was_asked_is_not_called_silent(sta
     cluster = SimpleNamespace(
         live=True, source=None, cib=cib, fencing_history=none, storage_reports=none, silent_controller=silent_controller
     )
-    beside, _ = await ask_beside(cast(Cluster, cluster))
+    beside, _ = await query_daemon_state(cast(Cluster, cluster))
     assert beside.silent == silent

@@ -13,7 +13,7 @@ from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Options, Session
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 from hashell.tui.view import ClusterView
 from tests.hashellcommand import Hashell
 from tests.status.clusters import cluster
@@ -29,7 +29,7 @@ def troubled(cib_file: Path) -> Path:
 
 
 async def _looked_at(path: Path) -> list[str]:
-    watched = watched_source(FileSource(path))
+    watched = target_for_source(FileSource(path))
     view = ClusterView(watched)
     shots = await watched.connect()
     view.came(await shots.snapshot())

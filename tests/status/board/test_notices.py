@@ -11,16 +11,16 @@ from lxml import etree
 from hashell.client.fencing import FencingEvent
 from hashell.model.events import EventId
 from hashell.status.board.build import build_board
-from hashell.status.board.failures import _blamed
-from hashell.status.board.notices import count_of, in_one_list, notices_of, signed
+from hashell.status.board.failures import _find_blamed_parameter
+from hashell.status.board.notices import attribute_to_author, format_problem_count, merge_by_urgency, notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
-from hashell.status.live.events import dated, events_between
+from hashell.status.live.events import add_start_times, events_between
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
-from hashell.status.why.story import resource_story
+from hashell.status.why.story import build_resource_details
 from hashell.tui.boardrows import Folds, board_columns, board_rows
 from hashell.tui.header import header_text
 from hashell.tui.view import ClusterView
@@ -69,7 +69,7 @@ def stopped(cib: etree._Element, name: str, when: int) -> etree._Element:
 
 def test_a_healthy_cluster_has_none() -> None:
     assert notices(cluster()) == []
-    assert [count_of(*counts) for counts in ((0, 0), (1, 0), (0, 2), (2, 1))] == [
+    assert [format_problem_count(*counts) for counts in ((0, 0), (1, 0), (0, 2), (2, 1))] == [
         "no problems",
         "1 problem",
         "2 notices",
@@ -88,7 +88,7 @@ def test_what_was_stopped_on_purpose_is_told_with_since_when_and_by_whom() -> No
     (notice,) = notices_of(replace(board, last_change=changed))
     assert notice.time(NOW).endswith(", by anna")
     late = replace(notice, by="", since=1_700_000_060)
-    assert signed([late], replace(board, last_change=changed)) == [late]
+    assert attribute_to_author([late], replace(board, last_change=changed)) == [late]
 
 
 @pytest.mark.parametrize(
@@ -225,7 +225,7 @@ def test_without_fencing_the_others_may_be_serving_as_well(expected: str) -> Non
 def test_the_story_of_a_service_says_first_that_the_others_may_be_serving() -> None:
     cib = dead(dead(cluster(web_on=3), "node2"), "node3")
     cib.set("have-quorum", "0")
-    (_, why), *_ = resource_story(snapshot_of(cib), "web").sections
+    (_, why), *_ = build_resource_details(snapshot_of(cib), "web").sections
     assert why[0].startswith("node2 node3 may be serving")
     assert explain_resource(cib, "web").lines()[0] == why[0]
 
@@ -291,8 +291,10 @@ def test_what_runs_again_has_no_parameter_to_correct() -> None:
 
 def test_of_several_parameters_in_a_reason_the_one_is_meant_that_is_named() -> None:
     params = {"listenaddress": "192.0.2.9", "port": "8085"}
-    assert _blamed(params, "another program listens on 192.0.2.9 port 8085 already") == "port"
-    assert _blamed(params, "nobody answers at 192.0.2.9") == "listenaddress" and not _blamed(params, "it hangs")
+    assert _find_blamed_parameter(params, "another program listens on 192.0.2.9 port 8085 already") == "port"
+    assert _find_blamed_parameter(
+        params, "nobody answers at 192.0.2.9"
+    ) == "listenaddress" and not _find_blamed_parameter(params, "it hangs")
 
 
 def renamed(cib: etree._Element) -> etree._Element:
@@ -309,14 +311,14 @@ def test_a_notice_dates_from_what_was_seen_and_a_problem_not_from_another_troubl
             "fencing (on) of maintenance-3 succeeded, asked for by somebody", when=NOW - 10, node="maintenance-3"
         ),
     ]
-    (first,) = dated([notice], events)
+    (first,) = add_start_times([notice], events)
     assert first.since == NOW - 40
-    assert dated([notice], [], [first])[0].since == NOW - 40
+    assert add_start_times([notice], [], [first])[0].since == NOW - 40
     lost = Problem("power failed", "resource cleanup power", "", "resource", "power", since=5)
     off = Problem("power is stopped", "resource start power", "", "resource", "power", since=90)
-    assert dated([off], [], [lost])[0].since == 90
+    assert add_start_times([off], [], [lost])[0].since == 90
     gone = Problem("node3 was fenced, and is offline", "cluster start node3", "", "node", "node3", "node3", since=5)
-    assert dated([replace(gone, since=90)], [], [gone])[0].since == 90  # it was back in between
+    assert add_start_times([replace(gone, since=90)], [], [gone])[0].since == 90  # it was back in between
 
 
 def test_when_something_was_stopped_is_not_known_once_a_node_has_forgotten_that() -> None:
@@ -327,7 +329,11 @@ def test_when_something_was_stopped_is_not_known_once_a_node_has_forgotten_that(
     (forgotten,) = notices_of(seen(cib))
     assert forgotten.since == 0
     known = replace(forgotten, since=50)
-    assert [dated([replace(forgotten, since=since)], [], [known])[0].since for since in (0, 40, 60)] == [50, 50, 60]
+    assert [add_start_times([replace(forgotten, since=since)], [], [known])[0].since for since in (0, 40, 60)] == [
+        50,
+        50,
+        60,
+    ]
 
 
 def test_what_begins_on_purpose_dates_from_no_failure_of_before() -> None:
@@ -337,7 +343,7 @@ def test_what_begins_on_purpose_dates_from_no_failure_of_before() -> None:
             "www: Started on node1 → FAILED on node1", when=NOW - 80, bad=True, resource="www"
         )
     ]
-    assert [dated([notice], events, now=now)[0].since for now in (0, int(NOW))] == [0, NOW]
+    assert [add_start_times([notice], events, now=now)[0].since for now in (0, int(NOW))] == [0, NOW]
 
 
 def test_why_a_service_is_down_stands_before_a_failure_that_is_over() -> None:
@@ -347,7 +353,7 @@ def test_why_a_service_is_down_stands_before_a_failure_that_is_over() -> None:
     )
     lost, over = (Problem(what, "", "", grave=what == "lost") for what in ("lost", "over"))
     notices = [*notices_of(seen(standby)), *notices_of(seen(resting))]
-    told = [each.what.partition(" is ")[0] for each in in_one_list([lost, over], notices)]
+    told = [each.what.partition(" is ")[0] for each in merge_by_urgency([lost, over], notices)]
     assert told == ["lost", "db", "over", "node3"]
 
 

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from lxml.etree import SubElement, _Element, fromstring, tostring
 
-from hashell.client.fencereach import Lack
+from hashell.client.fencereach import FencingGap
 from hashell.client.fencing import FencingEvent
-from hashell.model.silentdaemons import ATTRIBUTE, written
-from hashell.model.turns import Turn
+from hashell.model.silentdaemons import ATTRIBUTE, format_unresponsive
+from hashell.model.turns import RollingMarker
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
@@ -20,12 +20,12 @@ from hashell.status.board.views import Board, NodeView
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
 from hashell.status.listing.display import Display
-from hashell.status.live.events import dated
+from hashell.status.live.events import add_start_times
 from hashell.status.why.ofnode import explain_node
-from hashell.status.why.story import resource_story
+from hashell.status.why.story import build_resource_details
 from hashell.tui.boardrows import Folds, board_rows
 from hashell.tui.clusterlist import cluster_row
-from hashell.tui.header import card_text, header_text
+from hashell.tui.header import cluster_summary_text, header_text
 from hashell.tui.plain.saying import summary
 from hashell.tui.view import ClusterView
 from tests.hashellcommand import Hashell
@@ -79,7 +79,7 @@ def test_of_a_failure_that_is_over_one_reads_that_the_service_runs() -> None:
 def test_a_remedy_is_called_as_it_is_where_it_is_read() -> None:
     board = snapshot_of(cluster(db_failed=True, lost=3), when=NOW).board
     for called in (lambda command: f"`{command}`", lambda command: command.upper()):
-        told = [p.worded(called) for p in problems_of(board)]
+        told = [p.render_message(called) for p in problems_of(board)]
         assert any(text.endswith(f"; {called('resource cleanup db')} once the cause is gone") for text in told)
         assert f"node3 is offline: {called('cluster start node3')} brings it back" in told
         assert f"db prefers node2 (cli-prefer-db): {called('resource clear db')} ends it" in told
@@ -95,13 +95,13 @@ def test_what_fails_again_and_again_is_counted_and_dates_from_its_first_time() -
     (first,), (later,) = looks
     assert "(monitor 4 times: " in later.what and "times" not in first.what
     assert (first.since, first.last, later.since, later.last) == (NOW, 0, 0, NOW + 180)
-    assert dated([later], [])[0].since == 0
-    assert dated([later], [], dated([first], []))[0].since == NOW
+    assert add_start_times([later], [])[0].since == 0
+    assert add_start_times([later], [], add_start_times([first], []))[0].since == NOW
 
 
 def test_a_daemon_that_hangs_is_a_problem_and_nobody_says_that_all_is_well(hashell: Hashell, cib_file: Path) -> None:
     cib = cluster()
-    told = written({"lrmd": 1_700_000_040, "attrd": 1_700_000_050})
+    told = format_unresponsive({"lrmd": 1_700_000_040, "attrd": 1_700_000_050})
     attributes = cib.find("status/node_state[@uname='node2']/transient_attributes/instance_attributes")
     SubElement(attributes, "nvpair", id="silent", name=ATTRIBUTE, value=told)
     found = [problem for problem in problems_of(snapshot_of(cib, when=NOW).board) if "answer" in problem.what]
@@ -182,13 +182,13 @@ _LEFT = "node2 is left in standby: node3 was lost, which was at {}; {} goes on w
 @pytest.mark.parametrize(
     ("turn", "lost", "told"),
     [
-        (Turn("node2", "hashell", "node1"), 0, _HAS.format("node2", "a migration", "node1", _TO_HASHELL)),
-        (Turn("node2", "hashell", "node3"), 3, _LEFT.format("a migration", _TO_HASHELL)),
-        (Turn("node2", "run", "node3"), 3, _LEFT.format("an upgrade", _UPGRADE)),
-        (Turn("node3", "install", "node3"), 3, _HAS.format("node3", "an upgrade", "node3", _UPGRADE)),
+        (RollingMarker("node2", "hashell", "node1"), 0, _HAS.format("node2", "a migration", "node1", _TO_HASHELL)),
+        (RollingMarker("node2", "hashell", "node3"), 3, _LEFT.format("a migration", _TO_HASHELL)),
+        (RollingMarker("node2", "run", "node3"), 3, _LEFT.format("an upgrade", _UPGRADE)),
+        (RollingMarker("node3", "install", "node3"), 3, _HAS.format("node3", "an upgrade", "node3", _UPGRADE)),
     ],
 )
-def test_a_turn_is_told_and_who_was_lost_at_it(turn: Turn, lost: int, told: str) -> None:
+def test_a_turn_is_told_and_who_was_lost_at_it(turn: RollingMarker, lost: int, told: str) -> None:
     board = snapshot_of(cluster(lost=lost), when=NOW).board
     texts = {problem.text: problem.grave for problem in problems_of(replace(board, turns=(turn,)))}
     assert texts[told] == ("left in standby" in told)
@@ -215,7 +215,10 @@ def test_what_is_hidden_from_a_user_is_neither_promoted_nor_deleted_for_him() ->
     assert (disk.state, disk.flags(), db.state) == ("Unknown", ["not yours to see"], "Started")
     rows = {row.subject: [text for text, _ in row.cells] for row in board_rows(shot.board, Folds(False))}
     assert set(rows["disk"][1:4]) <= {"run?", "·"} and "run?" in rows["disk"]
-    assert resource_story(shot, "disk").commands == [] and "not yours to see" in resource_story(shot, "disk").text()
+    assert (
+        build_resource_details(shot, "disk").commands == []
+        and "not yours to see" in build_resource_details(shot, "disk").text()
+    )
     listed = full_report(facts_of(cib, Display(), int(NOW)), "text")
     assert "Unknown (not yours to see)" in listed and "ORPHANED" not in listed
 
@@ -228,13 +231,13 @@ def test_no_face_says_more_of_a_cluster_than_its_user_may_see() -> None:
     view.trouble = ""
     cells = [text for text, _ in cluster_row(0, "web", view, 0.0).cells]
     assert cells[2:4] == ["?", "?"]
-    for text in (header_text(view, 0.0, NOW, {}, False).plain, card_text(view, 0.0, True, {}, 100).plain):
+    for text in (header_text(view, 0.0, NOW, {}, False).plain, cluster_summary_text(view, 0.0, True, {}, 100).plain):
         assert "YOU SEE A PART ONLY" in text and "NO" not in text.replace("DC ?", "")
     assert not any("NO " in line for line in summary(view, 0.0))
 
 
 def test_a_stopped_device_that_alone_could_fence_is_the_first_remedy() -> None:
-    stopped = Lack("power")
+    stopped = FencingGap("power")
     board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", stopped), ("node3", stopped)))
     told = {p.subject: p for p in problems_of(board) if p.remedy == "resource start power"}
     assert told["power"].what.startswith("power is stopped, and nothing else fences node1")
@@ -244,7 +247,9 @@ def test_a_stopped_device_that_alone_could_fence_is_the_first_remedy() -> None:
 
 
 def test_a_node_that_no_device_is_for_is_told_and_why_its_fencing_fails() -> None:
-    board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", Lack()), ("node3", Lack())))
+    board = replace(
+        snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", FencingGap()), ("node3", FencingGap()))
+    )
     told = [p.text for p in problems_of(board) if "no fencing device is for" in p.what]
     assert len(told) == 1 and told[0].startswith("no fencing device is for node1 node3: ")
     unclean = replace(board, nodes=tuple(replace(n, state="UNCLEAN") if n.name == "node3" else n for n in board.nodes))

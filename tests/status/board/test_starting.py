@@ -9,12 +9,12 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.xmltext import parse
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.starting import GRACE, coming, with_starts
+from hashell.status.board.starting import GRACE, group_pending_starts, with_pending_starts
 from hashell.status.board.views import Board
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report
@@ -41,7 +41,7 @@ def committed(text: str, ago: float = 1.0) -> etree._Element:
 
 
 def seen(root: etree._Element, *fencing: FencingEvent) -> Board:
-    return with_starts(build_board(root, Beside(fencing), NOW), root, NOW)
+    return with_pending_starts(build_board(root, DaemonState(fencing), NOW), root, NOW)
 
 
 def header_of(board: Board) -> str:
@@ -51,7 +51,7 @@ def header_of(board: Board) -> str:
 
 
 def starting(board: Board) -> list[str]:
-    return coming(board).get("starting", [])
+    return group_pending_starts(board).get("starting", [])
 
 
 def down(board: Board) -> list[str]:
@@ -192,7 +192,7 @@ def test_after_a_cleanup_nobody_knows_what_runs_until_it_is_probed() -> None:
 
     assert down(look(ran("web"), NOW)) == []
     for board in (look("", NOW + 1), look(pending, NOW + 2), look(pending, NOW + 2 * GRACE)):
-        assert down(board) == [] and coming(board) == {"being probed": ["web"]}
+        assert down(board) == [] and group_pending_starts(board) == {"being probed": ["web"]}
         (web,) = (view for view in board.resources if view.id == "web")
         assert (web.state, web.flags(), web.problem) == ("Unknown", ["being probed"], False)
         assert "resources 0/2 + 1 unwatched + 1 being probed" in header_of(board)

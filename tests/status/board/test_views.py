@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.xmltext import compact, parse
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import NodeView
@@ -109,7 +109,9 @@ def test_a_node_whose_fencing_failed_has_a_way_out(cib: etree._Element) -> None:
         ((failed,), "then `node clearstate node2`"),
         ((replace(failed, state="pending"), failed), "fencing of node2 is pending, asked for by crmd@node1"),
     ):
-        about = [p.text for p in problems_of(build_board(cib, Beside(fencing), now=1700000100)) if p.subject == "node2"]
+        about = [
+            p.text for p in problems_of(build_board(cib, DaemonState(fencing), now=1700000100)) if p.subject == "node2"
+        ]
         assert (
             len(about) == 1
             and about[0].startswith("node2 is UNCLEAN, nobody knows what runs there: ")
@@ -121,11 +123,11 @@ def test_a_node_whose_fencing_failed_has_a_way_out(cib: etree._Element) -> None:
     ("kind", "way"), [("member", "cluster start n"), ("guest", ""), ("remote", "resource refresh n")]
 )
 def test_the_way_back_of_a_node(kind: str, way: str) -> None:
-    assert NodeView("n", "1", "offline", kind=kind).way_back() == way
+    assert NodeView("n", "1", "offline", kind=kind).start_command() == way
 
 
 def test_a_connection_that_was_stopped_has_to_be_started() -> None:
-    assert NodeView("n", "n", "offline", kind="remote", left=True).way_back() == "resource start n"
+    assert NodeView("n", "n", "offline", kind="remote", left=True).start_command() == "resource start n"
 
 
 def test_the_cib_is_left_alone(cib: etree._Element) -> None:

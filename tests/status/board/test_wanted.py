@@ -12,7 +12,7 @@ from hashell.model.xmltext import pretty
 from hashell.status.board.build import build_board, read_status
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
-from hashell.status.metrics import metrics_of
+from hashell.status.metrics import collect_metrics
 from tests.hashellcommand import Hashell
 from tests.stack.pengine.cibs import cib, clone, primitive, ran, state
 from tests.status.clusters import cluster
@@ -149,7 +149,7 @@ def test_crm_mon_has_its_own_words(hashell: Hashell, cib_file: Path) -> None:
 
 
 def test_metrics_do_not_count_what_is_lost() -> None:
-    found = metrics_of(read_status(dead(cluster(), "node2"), NOW)).instances
+    found = collect_metrics(read_status(dead(cluster(), "node2"), NOW)).instances
     (db,) = [one for one in found if one.resource == "db"]
     assert (db.role, db.flags["active"]) == ("lost", False)
 

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.release import FEATURE_SET
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display
@@ -31,7 +31,7 @@ in_ccm="1" crmd="1" join="member" expected="member"/></status></cib>"""
 def test_what_is_told(feature_set: str, version: str, told: list[str]) -> None:
     facts = facts_of(etree.fromstring(CIB.format(feature_set, version)), Display(), 1_795_431_600)
     assert not problems_of(facts.board()), "a cluster without any node of ours hears nothing of it"
-    facts.beside = Beside(lease=LeaseView("held", ""))
+    facts.beside = DaemonState(lease=LeaseView("held", ""))
     found = [problem.text for problem in problems_of(facts.board())]
     assert len(found) == len(told) and all(words in text for words, text in zip(told, found)), found
 

@@ -12,7 +12,7 @@ import pytest
 from hashell.client.hosts import Host
 from hashell.settings import NodeSettings
 from hashell.status.history import gathering
-from hashell.status.history.gathering import Answer, Gathering, Wanted
+from hashell.status.history.gathering import FetchRequest, FetchResult, HistoryFetcher
 
 #: The last words are the host and the command; what hosts do is in their names.
 SSH = """#!/bin/sh
@@ -57,10 +57,12 @@ def node(tmp_path: Path, name: str, *, embedded: bool = True) -> Host:
     return Host(name, settings)
 
 
-def ask(tmp_path: Path, *hosts: Host, wanted: Wanted | None = None, options: tuple[str, ...] = ()) -> list[Answer]:
+def ask(
+    tmp_path: Path, *hosts: Host, wanted: FetchRequest | None = None, options: tuple[str, ...] = ()
+) -> list[FetchResult]:
     told: dict[str, tuple[int, bool]] = {}
-    gathering_ = Gathering(
-        wanted or Wanted(0, 9e9),
+    gathering_ = HistoryFetcher(
+        wanted or FetchRequest(0, 9e9),
         tmp_path / "got",
         lambda node, size, whole: told.update({node: (size, whole)}),
         options,
@@ -75,7 +77,7 @@ def test_all_nodes_answer_with_their_files(tmp_path: Path, ssh: Path) -> None:
         tmp_path,
         node(tmp_path, "one"),
         node(tmp_path, "two"),
-        wanted=Wanted(1500, 9e9, skip=("*.conf",)),
+        wanted=FetchRequest(1500, 9e9, skip=("*.conf",)),
         options=("-l", "eve"),
     )
     assert (one.problem, two.problem, one.unreadable) == ("", "", ())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.history.happened import happenings
+from hashell.status.history.happened import merge_cluster_events
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
@@ -13,7 +13,7 @@ FORMED = "membership[4] NOTICE: A new membership (1.9) was formed. Members "
 
 
 def told(*lines: tuple[float, str, str]) -> list[str]:
-    return [one.text for one in happenings([LogLine(*line) for line in lines], NAMES)]
+    return [one.text for one in merge_cluster_events([LogLine(*line) for line in lines], NAMES)]
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from hashell.status.history.logtext import Clock, merged, offset_in, read_lines, within
+from hashell.status.history.logtext import Clock, clip_log, merge_logs, offset_in, read_lines
 
 JOURNAL = """\
 2026-12-17T11:50:45.678414+00:00 node1 pacemakerd[149]:  notice: Starting Pacemaker 3.0.0
@@ -53,7 +53,7 @@ def test_a_line_in_file_and_journal_is_one(zone: None) -> None:
         list(read_lines(text, "node1", Clock(offset_in(JOURNAL)), utc(2026, 12, 17, 12)))
         for text in (PACEMAKER, COROSYNC, JOURNAL, JOURNAL)
     ]
-    texts = [line.text for line in merged(logs)]
+    texts = [line.text for line in merge_logs(logs)]
     assert len(texts) == 6 and sum("Blind faith" in text for text in texts) == 2
     assert "features:x" in texts[2] and "sshd" in texts[3]
 
@@ -71,8 +71,8 @@ def test_a_log_without_years_is_of_the_year_before_it_was_written_to() -> None:
 def test_the_lines_of_a_period_with_those_that_belong_to_them() -> None:
     text = OURS + "  a second line\n" + OURS.replace("11:50", "11:55")
     start = datetime(2026, 12, 17, 11, 50).timestamp()
-    assert within(text, Clock(), start, start, start + 60) == OURS + "  a second line\n"
-    assert within("no times here\n", Clock(), start, start, start + 60) == "no times here\n"
+    assert clip_log(text, Clock(), start, start, start + 60) == OURS + "  a second line\n"
+    assert clip_log("no times here\n", Clock(), start, start, start + 60) == "no times here\n"
 
 
 def test_a_coloured_line_is_read_without_its_colours() -> None:

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.dates import stamp
-from hashell.status.history.happened import happenings
+from hashell.model.dates import format_local_time
+from hashell.status.history.happened import merge_cluster_events
 from hashell.status.history.logtext import Clock, LogLine, read_lines
-from hashell.status.history.losses import Loss, Stage, losses
+from hashell.status.history.losses import Loss, Stage, find_losses
 from hashell.status.history.names import Names
-from hashell.status.history.timeline import drawn
+from hashell.status.history.timeline import render_timeline
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))
 OURS = """\
@@ -74,20 +74,20 @@ def lines(text: str) -> list[LogLine]:
 
 
 def only(found: list[LogLine]) -> Loss:
-    (loss,) = losses(found, NAMES)
+    (loss,) = find_losses(found, NAMES)
     return loss
 
 
 def test_a_loss_is_drawn_as_the_page_about_it_shows() -> None:
     page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
-    assert f"```text\n{drawn(only(lines(OURS)), 'text')}\n```\n" in page
+    assert f"```text\n{render_timeline(only(lines(OURS)), 'text')}\n```\n" in page
 
 
 def test_programs_get_the_same_in_numbers() -> None:
     loss = only(lines(OURS))
-    data = json.loads(drawn(loss, "json"))
+    data = json.loads(render_timeline(loss, "json"))
     assert (data["lost"], data["seconds"], data["steps"][1]["event"]) == (["node2"], 0.481, "missed")
-    assert '<step seconds="0.481" who="node3" event="started" about="web-ip"/>' in drawn(loss, "xml")
+    assert '<step seconds="0.481" who="node3" event="started" about="web-ip"/>' in render_timeline(loss, "xml")
 
 
 def test_corosync_and_pacemaker_are_understood() -> None:
@@ -113,7 +113,7 @@ def test_clocks_that_differ_are_put_right_by_the_moment_of_the_new_ring() -> Non
 
 
 def test_a_node_that_says_goodbye_is_not_lost() -> None:
-    assert not list(losses([line for line in lines(OURS) if "leave message" not in line.text], NAMES))
+    assert not list(find_losses([line for line in lines(OURS) if "leave message" not in line.text], NAMES))
 
 
 def test_a_node_that_was_cut_off_did_not_lose_the_others() -> None:
@@ -123,7 +123,7 @@ def test_a_node_that_was_cut_off_did_not_lose_the_others() -> None:
 """
     assert only(lines(OURS + cut)).nodes == ("node2",)
     later = cut.replace("17:45", "17:55").replace("1 3", "1")
-    assert [loss.nodes for loss in losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
+    assert [loss.nodes for loss in find_losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
 
 
 def test_nor_did_it_where_only_its_own_log_is_there() -> None:
@@ -135,7 +135,7 @@ def test_nor_did_it_where_only_its_own_log_is_there() -> None:
 2026-12-23 17:44:31,500 node1 membership[9] NOTICE: A new membership (1.51) was formed. Members joined: 2 3
 """
     own = [line for line in lines(cut + OURS.replace("node3 crmd", "node1 crmd")) if line.node == "node1"]
-    headline = drawn(only(own), "text").partition("\n")[0]
+    headline = render_timeline(only(own), "text").partition("\n")[0]
     assert headline.startswith("web-ip was down for 0.48 s")
     assert headline.endswith("; less if it ran on node3 meanwhile, whose log is missing")
 
@@ -162,7 +162,9 @@ def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:
 2026-12-23 17:45:21,000 node1 stonithd[3] ERROR: reboot of node2 for crmd.5@node1 failed (timeout)
 """
     text = OURS.replace("reboot of node2 by node1 for crmd.5@node1 s", "off of node2 by a human for hashell@node1 s")
-    told = [line.partition(" s  ")[2] for line in drawn(only(lines(text + failing)), "text").splitlines()[-6:-1]]
+    told = [
+        line.partition(" s  ")[2] for line in render_timeline(only(lines(text + failing)), "text").splitlines()[-6:-1]
+    ]
     assert told == [
         "node1  asks to fence node2",
         "node3  node2 could not be fenced",
@@ -173,12 +175,12 @@ def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:
 
 
 def test_of_an_unknown_node_the_number_is_told() -> None:
-    (loss,) = losses(lines(OURS), Names())
+    (loss,) = find_losses(lines(OURS), Names())
     assert loss.nodes == ("node 2",)
 
 
 def test_without_a_service_there_is_nothing_to_measure() -> None:
-    text = drawn(only([line for line in lines(OURS) if "start_0" not in line.text]), "text")
+    text = render_timeline(only([line for line in lines(OURS) if "start_0" not in line.text]), "text")
     head = "node2 was lost on 2026-12-23 17:45:15.131 (confirmed by lease and fencing); nothing was started elsewhere\n"
     assert text.startswith(head) and "=" not in text
 
@@ -186,29 +188,32 @@ def test_without_a_service_there_is_nothing_to_measure() -> None:
 def test_a_service_that_was_started_again_counts_once() -> None:
     loss = only(lines(OURS))
     up = loss.taken_over()[-1]
-    text = drawn(replace(loss, steps=(*loss.steps, replace(up, after=8.74))), "text")
+    text = render_timeline(replace(loss, steps=(*loss.steps, replace(up, after=8.74))), "text")
     assert text.startswith(f"{up.about} was down for 8.74 s on")
 
 
 def test_a_node_whose_log_nobody_has_may_have_started_what_is_missing() -> None:
     loss = only([line for line in lines(OURS) if line.node == "node1"])
     assert loss.unheard == ("node3",)
-    assert drawn(loss, "text").splitlines()[0].endswith("as far as is known without the logs of node3")
+    assert render_timeline(loss, "text").splitlines()[0].endswith("as far as is known without the logs of node3")
 
 
 def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
     said = "2026-12-23 17:43:00,500 node1 membership[9] NOTICE: {}\n".format
     before = said("A new membership (1.b0) was formed. Members left: 4")
     before += said("Failed to receive the leave message. failed: 4")
-    found = losses(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
+    found = find_losses(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
     assert [loss.nodes for loss in found] == [("node2",), ("small",)]
 
 
 def test_an_outage_that_goes_on_for_want_of_quorum_is_not_told_as_over() -> None:
     loss = only(lines(OURS))
-    assert "quorum" not in drawn(loss, "text")
+    assert "quorum" not in render_timeline(loss, "text")
     later = replace(loss.steps[-1], after=20.0, event=Stage.NO_QUORUM)
-    assert "quorum was lost after 20.00 s" in drawn(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
+    assert (
+        "quorum was lost after 20.00 s"
+        in render_timeline(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
+    )
 
 
 def _said(*events: tuple[str, str, str]) -> list[LogLine]:
@@ -231,7 +236,7 @@ def test_a_loss_is_over_when_the_node_has_been_back_for_a_while() -> None:
     decided = ("45:01", "node1", "transition 7 with 3 actions")
     back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
     twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, *_lost("46:10", "node1", "1.c", "2"))
-    assert len(list(losses(twice, NAMES))) == 2
+    assert len(list(find_losses(twice, NAMES))) == 2
 
 
 def test_or_when_it_is_the_dc_and_at_rest() -> None:
@@ -239,7 +244,7 @@ def test_or_when_it_is_the_dc_and_at_rest() -> None:
     back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
     rest = ("45:13", "node2", "S_TRANSITION_ENGINE -> S_IDLE")
     twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, rest, *_lost("45:21", "node1", "1.c", "2"))
-    assert len(list(losses(twice, NAMES))) == 2
+    assert len(list(find_losses(twice, NAMES))) == 2
 
 
 def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() -> None:
@@ -261,7 +266,7 @@ def _split(*parts: str, winner: str = "") -> list[tuple[str, str, str]]:
 def _lost_in(found: list[LogLine], count: int) -> list[str]:
     """The digits of the nodes of each loss."""
     names = Names({str(number): f"node{number}" for number in range(1, count + 1)})
-    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in losses(found, names)]
+    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in find_losses(found, names)]
 
 
 def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_together() -> None:
@@ -292,20 +297,20 @@ def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_the
     fenced = ("45:07", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
     started = ("45:08", "node2", "result of web-ip_start_0 on node2: rc=0 status=0")
     names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
-    (loss,) = losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
-    assert loss.nodes == ("node1",) and round(loss.away("web-ip")) == 8
+    (loss,) = find_losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
+    assert loss.nodes == ("node1",) and round(loss.downtime("web-ip")) == 8
 
 
 @pytest.mark.parametrize(("ids", "told"), [("1", [("node1",)]), ("1 2", [])])
 def test_a_voter_without_other_logs_tells_of_a_loss_unless_it_was_left_alone(ids: str, told: list[object]) -> None:
     names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
-    assert [loss.nodes for loss in losses(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
+    assert [loss.nodes for loss in find_losses(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
 
 
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")
-    assert not list(losses(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
+    assert not list(find_losses(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
 
 
 SECOND = """\
@@ -331,9 +336,9 @@ def test_a_second_loss_before_the_first_is_over_is_the_same_outage(when: str, aw
     first = [line for line in lines(OURS) if line.when < lines(SECOND.format(when))[0].when]
     loss = only([*first, *lines(SECOND.format(when))])
     assert loss.nodes == ("node2", "node3")
-    assert loss.away("web-ip") == pytest.approx(away, abs=0.002)
+    assert loss.downtime("web-ip") == pytest.approx(away, abs=0.002)
     assert [step.who for step in loss.taken_over()] == ["node1"]
-    text = drawn(loss, "text")
+    text = render_timeline(loss, "text")
     assert f"{away:.2f} s on 2026-12-23 17:45:15.131: node2 and node3 were lost" in text.splitlines()[0]
     assert "new ring without node3" in text and "later" not in text
 
@@ -342,13 +347,13 @@ def test_what_ran_on_the_node_that_was_lost_second_was_down_since_then() -> None
     second = lines(SECOND.format("19,5"))
     told = [*(line for line in lines(OURS) if line.when < second[0].when), *second]
     told = [replace(line, text=line.text.replace("web-ip", "db")) if line in second else line for line in told]
-    (loss,) = losses(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
-    assert (loss.away("web-ip"), loss.away("db")) == pytest.approx((0.481, 12.915), abs=0.002)
+    (loss,) = find_losses(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
+    assert (loss.downtime("web-ip"), loss.downtime("db")) == pytest.approx((0.481, 12.915), abs=0.002)
 
 
 def test_a_start_that_was_under_way_at_the_loss_is_no_takeover() -> None:
     slow = "2026-12-23 17:45:15,849 node1 crmd[5] NOTICE: result of slow_start_0 on node1: rc=0 status=0\n"
-    (loss,) = losses(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
+    (loss,) = find_losses(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
     assert [step.about for step in loss.taken_over()] == ["web-ip"]
 
 
@@ -373,8 +378,8 @@ def test_what_stopped_for_want_of_quorum_was_down_until_somebody_confirmed_the_f
     other = _later("node3", ("45:31,000", "result of db_stop_0 on node3: rc=0 status=0"))
     other += _later("node3", ("45:53,150", "result of db_start_0 on node3: rc=0 status=0"))
     loss = only(lines(unfenced + voter + other))
-    assert loss.away("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
-    assert loss.away("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
+    assert loss.downtime("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
+    assert loss.downtime("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
 
 
 def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
@@ -386,12 +391,12 @@ def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
         ("46:45,000", "result of web-ip_start_0 on node3: rc=0 status=0"),
     )
     without_rest = "".join(f"{line}\n" for line in OURS.splitlines()[:14])
-    assert only(lines(without_rest + standby)).away("web-ip") == pytest.approx(0.481, abs=0.002)
+    assert only(lines(without_rest + standby)).downtime("web-ip") == pytest.approx(0.481, abs=0.002)
 
 
 def test_several_nodes_are_spoken_of_as_several() -> None:
     both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
-    text = drawn(only(both), "text")
+    text = render_timeline(only(both), "text")
     for said in ("node2 and node3 were lost", "node3 are missed", "node3 are silent for certain", "node3 are back"):
         assert f"{said} " in f"{text.replace(chr(10), ' ')} "
 
@@ -403,15 +408,15 @@ def test_without_the_log_of_the_dc_a_loss_is_over_when_the_node_is_back() -> Non
 2026-12-23 17:46:20,000 node3 membership[9] NOTICE: Failed to receive the leave message. failed: 1
 2026-12-23 17:46:21,000 node3 crmd[5] NOTICE: result of web-ip_start_0 on node3: rc=0 status=0
 """
-    second, first = losses([line for line in lines(OURS + later) if line.node == "node3"], NAMES)
-    assert (first.nodes, round(first.away("web-ip"), 2)) == (("node2",), 0.48)
-    assert (second.nodes, second.away("web-ip")) == (("node1",), 1.0)
+    second, first = find_losses([line for line in lines(OURS + later) if line.node == "node3"], NAMES)
+    assert (first.nodes, round(first.downtime("web-ip"), 2)) == (("node2",), 0.48)
+    assert (second.nodes, second.downtime("web-ip")) == (("node1",), 1.0)
 
 
 def test_losses_apart_are_told_apart() -> None:
     again = [replace(line, when=line.when + 60) for line in lines(OURS)]
     again = [replace(line, text=line.text.replace("1.cb", "1.eb")) for line in again]
-    assert len(list(losses([*lines(OURS), *again], NAMES))) == 2
+    assert len(list(find_losses([*lines(OURS), *again], NAMES))) == 2
 
 
 def test_what_waited_for_its_own_node_was_down_too() -> None:
@@ -425,9 +430,9 @@ def test_what_waited_for_its_own_node_was_down_too() -> None:
 """
     loss = only(lines(OURS + own))
     assert [(step.about, step.who) for step in loss.taken_over()] == [("web-ip", "node3"), ("db", "node2")]
-    assert loss.away("db") == pytest.approx(17.5, abs=0.01)
+    assert loss.downtime("db") == pytest.approx(17.5, abs=0.01)
     copied = replace(NAMES, copied=frozenset({"db"}))
-    assert [step.about for step in next(losses(lines(OURS + own), copied)).taken_over()] == ["web-ip"]
+    assert [step.about for step in next(find_losses(lines(OURS + own), copied)).taken_over()] == ["web-ip"]
 
 
 def test_an_outage_lasts_until_the_node_could_be_fenced() -> None:
@@ -475,13 +480,15 @@ BACK_IN_TIME = "".join(OURS.splitlines(keepends=True)[:14]) + "".join(
 
 
 def test_a_node_that_is_back_takes_over_from_the_next_one() -> None:
-    (loss,) = losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
-    told = drawn(loss, "text")
+    (loss,) = find_losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
+    told = render_timeline(loss, "text")
     assert told.startswith("web-ip was down for 1.48 s") and "node2 is not fenced, as it is back" in told
 
 
 def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off() -> None:
     told = [
-        f"{stamp(one.when)} {one.text}"[17:] for one in happenings(lines(BACK_IN_TIME), NAMES) if one.kind != "resource"
+        f"{format_local_time(one.when)} {one.text}"[17:]
+        for one in merge_cluster_events(lines(BACK_IN_TIME), NAMES)
+        if one.kind != "resource"
     ]
     assert told == ["15 node2 was lost", "15 node2 is cut off, and has no quorum", "22 node3 was lost"]

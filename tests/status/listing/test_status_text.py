@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agentcodes import exit_words
+from hashell.model.agentcodes import describe_exit_code
 from hashell.model.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
@@ -109,7 +109,7 @@ def test_orphans_are_shown_only_while_active() -> None:
 
 
 def test_exit_texts() -> None:
-    assert [exit_words(code) for code in (5, 191, 137, 99)] == [
+    assert [describe_exit_code(code) for code in (5, 191, 137, 99)] == [
         "Not installed",
         "Service is promoted but might fail soon",
         "Interrupted by signal",

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.live.chronicle import Chronicle
+from hashell.status.live.chronicle import ObservedEvents
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0
@@ -29,7 +29,7 @@ def just_started() -> etree._Element:
 
 
 def test_old_events_are_not_told_as_new_ones_after_a_reconnect() -> None:
-    chronicle = Chronicle()
+    chronicle = ObservedEvents()
     chronicle.take(look(cluster(db_failed=True), 0, FENCED))
     before = list(chronicle)
     assert any("fencing" in event.text for event in before)
@@ -41,7 +41,7 @@ def test_old_events_are_not_told_as_new_ones_after_a_reconnect() -> None:
 
 
 def test_what_happened_meanwhile_has_the_time_when_it_did() -> None:
-    chronicle = Chronicle()
+    chronicle = ObservedEvents()
     chronicle.take(look(cluster()))
     chronicle.take(look(cluster(db_failed=True, lost=3), 500, FENCED), anew=True)
     when = {event.text.partition(" (")[0]: event.when for event in chronicle}
@@ -52,7 +52,7 @@ def test_what_happened_meanwhile_has_the_time_when_it_did() -> None:
 
 
 def test_a_fencing_ends_after_it_began() -> None:
-    chronicle = Chronicle()
+    chronicle = ObservedEvents()
     chronicle.take(look(cluster()))
     chronicle.take(look(cluster(), 0.8, replace(FENCED, state="pending", when=0)))
     chronicle.take(look(cluster(), 1.2, replace(FENCED, when=int(NOW))))

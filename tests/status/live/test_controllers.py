@@ -10,7 +10,7 @@ import pytest
 from hashell.lightclass import replace
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
-from hashell.status.board.silence import with_silent
+from hashell.status.board.silence import with_hung_controller
 from hashell.status.live import controllers
 from hashell.status.live.controllers import ControllerWatch
 from tests.status.clusters import cluster
@@ -45,6 +45,6 @@ async def test_a_dc_that_hangs_is_the_first_problem(monkeypatch: pytest.MonkeyPa
 
 def test_another_node_whose_controller_hangs_is_told_by_its_name() -> None:
     board = build_board(cluster(lost=3), now=NOW)
-    told = [each.what for each in problems_of(with_silent(board, "node2")) if "answer" in each.what]
+    told = [each.what for each in problems_of(with_hung_controller(board, "node2")) if "answer" in each.what]
     assert told == ["crmd does not answer on node2"]
-    assert with_silent(board, None) == with_silent(board, "node3") == board
+    assert with_hung_controller(board, None) == with_hung_controller(board, "node3") == board

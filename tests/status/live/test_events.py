@@ -8,13 +8,13 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.xmltext import parse
-from hashell.status.board.beside import Beside
+from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
-from hashell.status.live.events import dated, events_between, events_of
-from hashell.status.why.story import fencing_story
+from hashell.status.live.events import add_start_times, events_between, events_of
+from hashell.status.why.story import build_fencing_details
 from tests.stack.pengine.cibs import cib, clone, entry, primitive, ran, state
 from tests.status.clusters import cluster
 
@@ -79,11 +79,11 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
     old, new = (snapshot_of(cib, when=NOW).board for cib in (cluster(), cluster(web_on=2, lost=1)))
     new = replace(new, have_quorum=False)
     events = [*events_between(old, new, NOW - 60), *events_between(new, new, NOW)]
-    since = {p.what: p.since for p in dated(problems_of(new), events)}
+    since = {p.what: p.since for p in add_start_times(problems_of(new), events)}
     no_quorum = "this partition has no quorum: everything is to be stopped"
     assert since["node1 is offline"] == since[no_quorum] == int(NOW - 60)
     disabled = replace(new, stonith_enabled=False, dc="")
-    since = {p.what: p.since for p in dated(problems_of(disabled), events)}
+    since = {p.what: p.since for p in add_start_times(problems_of(disabled), events)}
     assert since["no DC elected: no decisions are being made"] == 0
     assert all(when == 0 for text, when in since.items() if "disabled" in text)
 
@@ -91,14 +91,14 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
 def test_who_only_says_that_a_node_is_down_has_not_fenced_it() -> None:
     said = FencingEvent("node3", "off", "success", "a human", "node1", "stonith_admin.7", int(NOW) - 20)
     down = cluster(lost=3)
-    stopped_since = build_board(down, Beside((said,)), now=NOW)
+    stopped_since = build_board(down, DaemonState((said,)), now=NOW)
     assert "node3 is offline" in [each.what for each in problems_of(stopped_since)], "it has a history again"
     down.find("status/node_state[@uname='node3']").remove(down.find("status/node_state[@uname='node3']/lrm"))
-    board = build_board(down, Beside((said,)), now=NOW)
+    board = build_board(down, DaemonState((said,)), now=NOW)
     (event,) = [event for event in events_of(cluster(), board) if event.kind == "fencing"]
     assert event.text == "node3 was confirmed by hand to be down, on node1: no device has switched it off"
     assert "node3 was confirmed by hand to be down, and is offline" in [each.what for each in problems_of(board)]
-    story = fencing_story(said)
+    story = build_fencing_details(said)
     assert "fenced" not in story.text() and story.title == "Who confirmed that node3 was down?"
 
 

@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
-from hashell.status.live.frames import SIGN_OF_LIFE, Frames, cib_frame, fencing_frame, fencing_of, ring_in
+from hashell.status.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_ring, fencing_frame, fencing_of
 from tests.status.clusters import cluster, ring_with_voter
 
 EVENTS = (
@@ -19,7 +19,7 @@ EVENTS = (
 
 @pytest.mark.parametrize("size", [1, 7, 100_000])
 def test_pieces_of_any_size_give_the_same(size: int) -> None:
-    data = cib_frame(cluster()) + SIGN_OF_LIFE + fencing_frame(EVENTS) + b"\n\0"
+    data = cib_frame(cluster()) + KEEPALIVE_FRAME + fencing_frame(EVENTS) + b"\n\0"
     frames = Frames("db1")
     found = [frame for i in range(0, len(data), size) for frame in frames.feed(data[i : i + size])]
     assert [None if f is None else f.tag for f in found] == ["cib", None, "fence_history", None]
@@ -48,4 +48,4 @@ def test_what_is_no_frame_is_refused_with_its_beginning() -> None:
 def test_the_votes_of_the_ring_are_told_with_the_fencing() -> None:
     ring = ring_with_voter(1, 2)
     told, without = Frames("db1").feed(fencing_frame(EVENTS, None, ring) + fencing_frame(EVENTS))
-    assert (ring_in(told), fencing_of(told), ring_in(without)) == (ring, EVENTS, None)
+    assert (decode_ring(told), fencing_of(told), decode_ring(without)) == (ring, EVENTS, None)

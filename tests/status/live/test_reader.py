@@ -8,7 +8,7 @@ from copy import deepcopy
 import pytest
 
 from hashell.status.board.snapshot import snapshot_of
-from hashell.status.board.starting import with_starts
+from hashell.status.board.starting import with_pending_starts
 from hashell.status.live.reader import Reader
 from tests.benchmarks.monitor import big_cluster, flip
 from tests.status.board.test_wanted import with_meta
@@ -24,7 +24,7 @@ def test_random_changes(seed: int) -> None:
     for _ in range(6):
         for _ in range(generator.randint(0, 4)):
             flip(cib, generator)
-        whole = with_starts(snapshot_of(cib, when=NOW).board, cib, NOW)
+        whole = with_pending_starts(snapshot_of(cib, when=NOW).board, cib, NOW)
         assert reader.read(deepcopy(cib), when=NOW).board == whole
     assert reader.whole == 1
 
@@ -33,7 +33,7 @@ def test_what_reaches_further_is_read_as_a_whole() -> None:
     reader = Reader()
     cibs = (cluster(), cluster(db_failed=True), cluster(), cluster(lost=1), cluster(web_on=3))
     for number, cib in enumerate(cibs, 1):
-        whole = with_starts(snapshot_of(cib, when=NOW).board, cib, NOW, forgotten=NOW)
+        whole = with_pending_starts(snapshot_of(cib, when=NOW).board, cib, NOW, forgotten=NOW)
         assert reader.read(cib, when=NOW).board == whole
         assert reader.whole == number
 

@@ -7,7 +7,7 @@ import pytest
 from hashell.model.events import EventId
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
-from hashell.status.past.moments import Kind, Moment, about, age, from_logs, one_line
+from hashell.status.past.moments import Kind, TimelineEntry, age, from_logs, mention_pattern, merge_timeline
 
 
 def test_logs_come_down_to_what_happened_and_stay_at_hand() -> None:
@@ -26,8 +26,8 @@ def test_logs_come_down_to_what_happened_and_stay_at_hand() -> None:
 
 def test_what_the_logs_tell_the_monitor_does_not_tell_again() -> None:
     read = [
-        Moment(20.0, Kind.FENCING, "node3 was fenced by node2", subject="node3"),
-        Moment(25.0, Kind.SERVICE, "web started on node1"),
+        TimelineEntry(20.0, Kind.FENCING, "node3 was fenced by node2", subject="node3"),
+        TimelineEntry(25.0, Kind.SERVICE, "web started on node1"),
     ]
     seen = [
         EventId.FENCING_SUCCEEDED.create(
@@ -36,9 +36,9 @@ def test_what_the_logs_tell_the_monitor_does_not_tell_again() -> None:
         EventId.RESOURCE_CHANGED.create("web: Stopped → Started on node1", when=25.0, resource="web"),
         EventId.CONFIGURATION_CHANGED.create("configuration changed to version 0.9.0", when=40.0),
     ]
-    line = one_line(read, seen, until=30.0)
+    line = merge_timeline(read, seen, until=30.0)
     assert [(one.when, one.kind) for one in line] == [(40.0, Kind.CHANGE), (25.0, Kind.SERVICE), (19.0, Kind.FENCING)]
-    assert len(one_line(read[1:], seen, until=0.0)) == 4, "without logs it is all that there is"
+    assert len(merge_timeline(read[1:], seen, until=0.0)) == 4, "without logs it is all that there is"
 
 
 def test_of_one_second_the_last_comes_first_as_everywhere() -> None:
@@ -46,7 +46,7 @@ def test_of_one_second_the_last_comes_first_as_everywhere() -> None:
         EventId.NODE_CHANGED.create("node3: online → UNCLEAN", when=50.0, bad=True, node="node3"),
         EventId.FENCING_SUCCEEDED.create("fencing (reboot) of node3 succeeded", when=50.0, node="node3"),
     ]
-    assert [one.text for one in one_line([], seen, 0.0)] == [event.text for event in reversed(seen)]
+    assert [one.text for one in merge_timeline([], seen, 0.0)] == [event.text for event in reversed(seen)]
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_of_one_second_the_last_comes_first_as_everywhere() -> None:
     ],
 )
 def test_a_name_is_found_as_a_whole(text: str, fits: bool) -> None:
-    assert (about({"web"}).search(text) is not None) is fits
+    assert (mention_pattern({"web"}).search(text) is not None) is fits
 
 
 @pytest.mark.parametrize(

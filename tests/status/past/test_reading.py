@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.past.comparing import compared, state_at
-from hashell.status.past.explaining import explained
-from hashell.status.past.moments import Kind, Moment
+from hashell.status.past.comparing import compare_states, state_at
+from hashell.status.past.explaining import explain_entry
+from hashell.status.past.moments import Kind, TimelineEntry
 from hashell.status.past.reading import Past, open_past
 from tests.tui.pastfolder import AGO, past_folder
 
@@ -19,9 +19,9 @@ def past(tmp_path_factory: pytest.TempPathFactory) -> Past:
 
 
 @pytest.fixture(scope="module")
-def moments(past: Past) -> list[Moment]:
+def moments(past: Past) -> list[TimelineEntry]:
     """As somebody knows them who took in every portion."""
-    known: dict[str, dict[str, Moment]] = {}
+    known: dict[str, dict[str, TimelineEntry]] = {}
     portions = list(past.read())
     for portion in portions:
         part = known.setdefault(portion.part, {})
@@ -32,13 +32,13 @@ def moments(past: Past) -> list[Moment]:
     return [one for part in known.values() for one in part.values() if one.kind is not Kind.LOG]
 
 
-def the(moments: list[Moment], words: str) -> Moment:
+def the(moments: list[TimelineEntry], words: str) -> TimelineEntry:
     found = [one for one in moments if words in one.text]
     assert len(found) == 1, (words, [one.text for one in moments])
     return found[0]
 
 
-def test_changes_decisions_nodes_and_services_are_there(moments: list[Moment]) -> None:
+def test_changes_decisions_nodes_and_services_are_there(moments: list[TimelineEntry]) -> None:
     assert the(moments, "db FAILED on node2").bad
     assert the(moments, "stonith-enabled=true, by root").kind is Kind.CHANGE
     assert the(moments, "node3 was lost").kind is Kind.NODE
@@ -46,12 +46,12 @@ def test_changes_decisions_nodes_and_services_are_there(moments: list[Moment]) -
     assert len(decided) == 3 and not any("pe-input" in one.text for one in decided), "each is told once, in words"
 
 
-def test_a_moment_is_explained(past: Past, moments: list[Moment]) -> None:
-    change = "\n".join(explained(past, the(moments, "stonith-enabled=true")))
+def test_a_moment_is_explained(past: Past, moments: list[TimelineEntry]) -> None:
+    change = "\n".join(explain_entry(past, the(moments, "stonith-enabled=true")))
     assert "What was changed" in change and "stonith-enabled=true" in change and "-" in change
-    failure = "\n".join(explained(past, the(moments, "db FAILED")))
+    failure = "\n".join(explain_entry(past, the(moments, "db FAILED")))
     assert "What the cluster did about it" in failure and "db_monitor_10000" in failure
-    loss = "\n".join(explained(past, the(moments, "node3 was lost")))
+    loss = "\n".join(explain_entry(past, the(moments, "node3 was lost")))
     assert "confirmed by fencing" in loss
 
 
@@ -62,7 +62,7 @@ def test_a_state_is_that_after_what_happened(past: Past) -> None:
     assert at_once is not None and "pe-input-2" in at_once.words
     at_rest = state_at(inputs, NOW - AGO - 80_000)
     assert at_rest is not None and "had decided it" in at_rest.words and "pe-input-1" in at_rest.words
-    text = "\n".join(compared(at_rest, at_once))
+    text = "\n".join(compare_states(at_rest, at_once))
     assert "db has a problem: FAILED" in text
     assert "+    stonith-enabled=true" in text or "stonith-enabled=true" in text.partition("Configuration")[2]
     assert state_at([], NOW) is None

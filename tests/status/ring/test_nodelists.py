@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import new_text
+from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.ring.nodelists import NodeLists, node_lists
@@ -33,7 +33,7 @@ def test_a_file_without_names_says_nothing(tmp_path: Path) -> None:
     """The cluster calls such nodes as their machines are called."""
     settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
     assert node_lists(settings, TWO) is None
-    text = new_text("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"})
+    text = generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"})
     settings.corosync_conf.write_text(text)
     assert node_lists(settings, TWO) == NodeLists(TWO, TWO)
     settings.corosync_conf.write_text(text.replace("name: node2", ""))

@@ -14,7 +14,7 @@ from hashell.model.operation.digest import parameters_digest
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.simulation.effects import effects
 from hashell.status.simulation.forgiven import without_failures
-from hashell.status.simulation.served import unserved
+from hashell.status.simulation.served import find_affected_services
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.why.situations import colocation, failcount, failed
@@ -99,9 +99,9 @@ def test_an_address_that_is_changed_answers_no_more() -> None:
     _, present = edited(text, lambda cib: set_parameter(cib, "vip", "ip", "192.0.2.9"))
     wanted = Cib(deepcopy(present.root))
     set_parameter(wanted, "vip", "ip", "192.0.2.8")
-    gone, paused = unserved(present.root, wanted.root, (), ("vip", "db"))
+    gone, paused = find_affected_services(present.root, wanted.root, (), ("vip", "db"))
     assert gone == ["192.0.2.9 (vip has 192.0.2.8 instead)"] and paused == ["vip", "db"]
-    assert unserved(present.root, wanted.root, ("vip",), ("vip",)) == (["vip (192.0.2.9)"], [])
+    assert find_affected_services(present.root, wanted.root, ("vip",), ("vip",)) == (["vip (192.0.2.9)"], [])
 
 
 def test_only_addresses_that_go_are_told_and_never_that_of_a_power_switch() -> None:
@@ -112,5 +112,5 @@ def test_only_addresses_that_go_are_told_and_never_that_of_a_power_switch() -> N
     for number, name in enumerate(("first", "second", "switch"), 1):
         set_parameter(present, name, "ip", f"192.0.2.{number}")
     root = present.root
-    assert unserved(root, root, ["second"], ["second", "switch"]) == (["web (192.0.2.2)"], ["switch"])
-    assert unserved(root, root, names[1:], names[1:]) == (["web (192.0.2.1, 192.0.2.2)"], [])
+    assert find_affected_services(root, root, ["second"], ["second", "switch"]) == (["web (192.0.2.2)"], ["switch"])
+    assert find_affected_services(root, root, names[1:], names[1:]) == (["web (192.0.2.1, 192.0.2.2)"], [])

@@ -11,11 +11,11 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.stack.interpreter import python_command
 from hashell.status.simulation.events import FailSpec
-from hashell.status.simulation.forecast import Forecast, forecast_of, losses_of
+from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_table
 from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
-from hashell.tui.studio.engine import Engine
+from hashell.tui.studio.engine import SimulationProcess
 from hashell.tui.studio.reviewtext import review_text
 from tests.grammar.sentences.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
@@ -76,14 +76,14 @@ def test_what_is_restarted_and_cannot_start_is_gone() -> None:
 
 
 def test_the_loss_of_each_node_is_tried() -> None:
-    table = "\n".join(losses_of(drawing("paris", "rome")))
+    table = "\n".join(node_loss_table(drawing("paris", "rome")))
     assert "2 losses of one node" in table and "loss of paris" in table
 
 
 def test_what_a_draft_starts_runs_by_then_and_stays() -> None:
     resources = primitive("a", resource_stickiness="100") + primitive("web", resource_stickiness="100")
     root = etree.fromstring(cib(resources, nodes=3, states=state(1, ran("a")) + state(2) + state(3)))
-    [line] = [line for line in losses_of(root) if line.lstrip("> ").startswith("loss of n1")]
+    [line] = [line for line in node_loss_table(root) if line.lstrip("> ").startswith("loss of n1")]
     assert "a n1 -> " in line and "web" not in line
 
 
@@ -91,10 +91,10 @@ def test_a_fence_device_that_the_draft_deletes_fences_nobody() -> None:
     device = '<primitive id="power" class="stonith" type="fence_x"/>'
     text = cib(primitive("web") + device, nodes=3, states=state(1, ran("web")) + state(2, ran("power")) + state(3))
     root = etree.fromstring(text.replace('name="stonith-enabled" value="false"', 'name="x" value="y"'))
-    assert not [line for line in losses_of(root) if "would be down" in line]
+    assert not [line for line in node_loss_table(root) if "would be down" in line]
     power = root.find("configuration/resources/primitive[@id='power']")
     power.getparent().remove(power)
-    assert losses_of(root)[-1] == "Worst: loss of n1: web would be down, because nothing fences n1."
+    assert node_loss_table(root)[-1] == "Worst: loss of n1: web would be down, because nothing fences n1."
 
 
 def test_a_process_answers_one_question_after_the_other() -> None:
@@ -162,7 +162,7 @@ def test_what_waits_for_a_new_primary_is_not_said_to_be_gone_for_good() -> None:
 @pytest.mark.parametrize(("members", "quorum"), [((1, 2, 3), True), ((1, 2), False)])
 async def test_the_table_of_losses_counts_the_vote_of_a_voter(members: tuple[int, ...], quorum: bool) -> None:
     two = etree.fromstring(cib(primitive("web"), nodes=2, states=state(1, ran("web")) + state(2)).encode())
-    engine = Engine()
+    engine = SimulationProcess()
     try:
         lines = await engine.ask("losses", two, ring=ring_with_voter(*members))
     finally:

@@ -11,7 +11,13 @@ from hashell.grammar.edit.nodes import set_transient
 from hashell.grammar.edit.placement import ban
 from hashell.grammar.edit.values import set_option
 from hashell.model.xmltext import parse
-from hashell.status.simulation.leaving import Leaving, changed, in_standby, set_free, stopping
+from hashell.status.simulation.leaving import (
+    PredictedOutage,
+    predict_edit_outage,
+    predict_maintenance_end,
+    predict_standby_outage,
+    predict_stop_outage,
+)
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.stack.pengine.cibs import cib as made
 
@@ -30,32 +36,32 @@ def running(constraints: str = "") -> str:
 
 
 def test_what_others_can_run_is_not_lost() -> None:
-    found = stopping(parse(running()), ["n1"], quorum_lost=False)
-    assert found == Leaving(["n1"], [], False) and found.words() == ""
+    found = predict_stop_outage(parse(running()), ["n1"], quorum_lost=False)
+    assert found == PredictedOutage(["n1"], [], False) and found.words() == ""
 
 
 @pytest.mark.parametrize("standby", [False, True])
 def test_what_may_run_nowhere_else_is_lost(standby: bool) -> None:
     text = parse(running(AWAY))
-    found = in_standby(text, ["n1"]) if standby else stopping(text, ["n1"], quorum_lost=False)
+    found = predict_standby_outage(text, ["n1"]) if standby else predict_stop_outage(text, ["n1"], quorum_lost=False)
     assert found.words() == "no other node is left for db"
 
 
 def test_a_standby_counts_though_an_attribute_until_the_restart_says_no() -> None:
     text = parse(running(AWAY))
     set_transient(text, "n1", "standby", "off")
-    assert in_standby(text, ["n1"]).services == ["db"]
+    assert predict_standby_outage(text, ["n1"]).services == ["db"]
 
 
 def test_a_ban_leaves_nothing_to_run_on() -> None:
     text = parse(running(AWAY))
-    assert changed(text, lambda after: ban(after, "db", "n1")).words() == "no other node is left for db"
-    assert not changed(text, lambda after: ban(after, "web", "n2")).services
+    assert predict_edit_outage(text, lambda after: ban(after, "db", "n1")).words() == "no other node is left for db"
+    assert not predict_edit_outage(text, lambda after: ban(after, "web", "n2")).services
     assert text.find("configuration/constraints/rsc_location[@id='cli-ban-db-on-n1']") is None
 
 
 def test_with_the_quorum_all_is_lost_on_the_other_nodes_too() -> None:
-    found = stopping(parse(running()), ["n1"], quorum_lost=True)
+    found = predict_stop_outage(parse(running()), ["n1"], quorum_lost=True)
     assert found.services == ["db", "web", "cl"]
     assert found.words() == "without n1 the other nodes have no quorum: db, web, cl would stop"
 
@@ -64,7 +70,7 @@ def test_quorum_that_is_not_needed_stops_nothing() -> None:
     text = running().replace(
         'name="stonith-enabled"', 'name="no-quorum-policy" value="ignore"/><nvpair id="x" name="stonith-enabled"'
     )
-    found = stopping(parse(text), ["n1"], quorum_lost=True)
+    found = predict_stop_outage(parse(text), ["n1"], quorum_lost=True)
     assert found.services == [] and found.words() == "without n1 the other nodes have no quorum"
 
 
@@ -73,11 +79,11 @@ def test_what_is_in_maintenance_runs_on(quorum_lost: bool) -> None:
     text = running(AWAY).replace(
         'name="stonith-enabled"', 'name="maintenance-mode" value="true"/><nvpair id="x" name="stonith-enabled"'
     )
-    assert stopping(parse(text), ["n1"], quorum_lost=quorum_lost).services == []
+    assert predict_stop_outage(parse(text), ["n1"], quorum_lost=quorum_lost).services == []
 
 
 def test_many_are_counted() -> None:
-    assert Leaving(["n1"], list("abcdefgh")).words() == "no other node is left for a, b, c, d, e, f and 2 more"
+    assert PredictedOutage(["n1"], list("abcdefgh")).words() == "no other node is left for a, b, c, d, e, f and 2 more"
 
 
 @pytest.mark.parametrize("fencing", [True, False])
@@ -90,5 +96,5 @@ def test_the_end_of_a_maintenance_tells_what_becomes_of_a_service_on_a_stopped_n
     root.find("status/node_state").attrib.update({"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"})
     after = Cib(deepcopy(root))
     set_option(after, "maintenance-mode", "false")
-    freed = set_free(root, after.root)
+    freed = predict_maintenance_end(root, after.root)
     assert (freed.fenced, freed.doubled) == ((["n1"], []) if fencing else ([], ["web"]))

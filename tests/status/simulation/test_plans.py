@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.xmltext import parse
-from hashell.status.past.decisions import in_short
+from hashell.status.past.decisions import summarize_plan
 from hashell.status.simulation.effects import effects
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.plans import plan_of
@@ -15,8 +15,8 @@ def test_what_is_blocked_is_no_start() -> None:
     plan = plan_of(alone)
     assert plan.summary() == "stops 0, moves 0, restarts 0, starts 0, blocked 1"
     assert "due to no quorum (blocked)" in plan.lines()[1]
-    assert in_short(plan) == "cannot start web"
-    assert in_short(plan, devices={"web"}) == "cannot start the device web"
+    assert summarize_plan(plan) == "cannot start web"
+    assert summarize_plan(plan, devices={"web"}) == "cannot start the device web"
     assert effects(parse(cib("", quorum=False)), alone) == []
 
 
@@ -26,7 +26,7 @@ def test_only_what_is_switched_off_is_fenced() -> None:
     text = cib(device + primitive("web"), states=state(1) + lost, config=options(stonith_enabled="true"))
     plan = plan_of(parse(text))
     assert list(plan.fencing) == ["n2"] and plan.summary().endswith("FENCES 1")
-    assert in_short(plan).startswith("fence (reboot) n2")
+    assert summarize_plan(plan).startswith("fence (reboot) n2")
     leaving = state(2, ran("web"), attrs={"shutdown": "1700000000"})
     plan = plan_of(parse(cib(primitive("web"), states=state(1) + leaving)))
     assert not plan.fencing and "FENCES" not in plan.summary()

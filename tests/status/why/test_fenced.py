@@ -15,9 +15,9 @@ from hashell.model.xmltext import parse
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.history.records import Records, stored_records
 from hashell.status.history.replay import Replay
-from hashell.status.why.fenced import story_of
-from hashell.status.why.story import fencing_story, node_story
-from hashell.tui.beside import Question
+from hashell.status.why.fenced import describe_fencing
+from hashell.status.why.story import build_fencing_details, build_node_details
+from hashell.tui.beside import DetailRequest
 from hashell.tui.tabrows import fencing_rows
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.status.why.situations import FENCE
@@ -53,7 +53,7 @@ def records(tmp_path: Path) -> Iterator[Records]:
 
 
 def test_it_is_told_who_asked_what_was_seen_what_became_of_the_services_and_how_long_it_took(records: Records) -> None:
-    assert story_of(FENCED, records) == [
+    assert describe_fencing(FENCED, records) == [
         "the cluster itself asked for it: n2 led it then",
         "before that, this had been seen: peer is no longer part of the cluster",
         "the cluster sent web to n2",
@@ -81,21 +81,21 @@ def test_who_leads_a_clone_instead_is_told_and_the_log_is_that_of_the_fencing(re
         os.utime(path, (WHEN - 10, WHEN - 10))
     os.utime(folder / "pacemaker.log", (WHEN + 60, WHEN + 60))
     kept = stored_records(folder.parent)
-    assert "disk was then to be promoted on n2" in story_of(FENCED, kept)
-    _, (_, told) = fencing_story(FENCED, kept, Replay(kept).log_lines).sections
+    assert "disk was then to be promoted on n2" in describe_fencing(FENCED, kept)
+    _, (_, told) = build_fencing_details(FENCED, kept, Replay(kept).log_lines).sections
     assert "n1 state is now lost" in "".join(told) and "requesting fencing" in "".join(told)
     assert not any("<node_state" in line for line in told)
 
 
 def test_without_records_the_fencer_s_memory_is_told() -> None:
     by_hand = FencingEvent("n1", "off", "failed", "", "n2", "stonith_admin.7", WHEN, "no such plug")
-    story = fencing_story(by_hand)
+    story = build_fencing_details(by_hand)
     assert story.title == "Why could n1 not be fenced?"
     assert "no such plug" in story.text() and "somebody on n2 asked for it, with stonith_admin" in story.text()
 
 
 def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> None:
-    told = story_of(replace(FENCED, client="stonith_admin.7"), records)
+    told = describe_fencing(replace(FENCED, client="stonith_admin.7"), records)
     assert "somebody on" in told[0] and not any("had been seen" in line for line in told)
 
 
@@ -103,7 +103,7 @@ def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> N
 def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
     records: Records, result: str, when: int
 ) -> None:
-    told = story_of(replace(FENCED, state=result, when=when), records)
+    told = describe_fencing(replace(FENCED, state=result, when=when), records)
     assert "web had to wait for it, to go to n2" in told
     assert not any("sent" in line or "it took" in line for line in told)
 
@@ -123,7 +123,7 @@ def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> Non
     log = records.places[0][2][0].parent / "hashell.log"
     log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
     os.utime(log, (WHEN + 300, WHEN + 300))
-    told = story_of(FENCED, stored_records(log.parent.parent))
+    told = describe_fencing(FENCED, stored_records(log.parent.parent))
     assert "services were up again: web on n2 after 20.0 s" in told
     assert "from the request to its end it took 10.0 s" in told
 
@@ -131,12 +131,12 @@ def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> Non
 def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> None:
     events = (replace(FENCED, when=WHEN - 3600), FENCED, replace(FENCED, action="on", when=WHEN + 60))
     shot = snapshot_of(parse(cib(FENCE)), events, when=WHEN + 90)
-    answer = dict(node_story(shot, "n1", records=records).sections)["Why was n1 fenced?"]
-    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *story_of(FENCED, records)]
+    answer = dict(build_node_details(shot, "n1", records=records).sections)["Why was n1 fenced?"]
+    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *describe_fencing(FENCED, records)]
 
 
 @pytest.mark.parametrize("tab", ["board", "fencing"])
 def test_a_cursor_that_only_rests_there_has_no_log_read(records: Records, tab: str) -> None:
     shot = snapshot_of(parse(cib(primitive("web"), states=state(1) + state(2)).encode()), (FENCED,), when=WHEN)
-    told = "\n".join(Question(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
+    told = "\n".join(DetailRequest(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
     assert "peer is no longer part of the cluster" in told and "it took" not in told

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.status.why.answer import Answer, Cause
-from hashell.status.why.instances import in_short
+from hashell.status.why.instances import condense_clone_answers
 
 
 def _here(node: str) -> Answer:
@@ -23,7 +23,7 @@ def test_each_reason_is_given_once() -> None:
         _absent("n2", "a rule keeps it off n2"),
         _absent("n3", "n3 is off"),
     ]
-    found = in_short("webs", [*running, Answer(question="moves", text="web moves"), *absent])
+    found = condense_clone_answers("webs", [*running, Answer(question="moves", text="web moves"), *absent])
     assert [answer.text for answer in found] == [
         "webs runs on 4 nodes: r1 r2 r3 r10",
         "web moves",
@@ -35,4 +35,4 @@ def test_each_reason_is_given_once() -> None:
 
 def test_few_instances_are_told_one_by_one() -> None:
     answers = [_here("r1"), _here("r2"), _absent("n1", "no")]
-    assert in_short("webs", answers) == answers
+    assert condense_clone_answers("webs", answers) == answers

@@ -7,7 +7,7 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
-from hashell.model.dates import from_epoch, stamp
+from hashell.model.dates import format_local_time, from_epoch
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.why.ofnode import explain_node, is_node
@@ -22,7 +22,9 @@ def fenced(state: str, action: str = "reboot") -> FencingEvent:
 
 def test_a_node_that_was_fenced_says_so_first_and_where_the_rest_is() -> None:
     first, asked, second, *_ = explain_node(cluster(), "node1", [fenced("success"), fenced("success", "on")]).lines()
-    assert first.startswith(f"node1 was fenced on {stamp(WHEN)} by node3 (peer is gone); `history failover node1`")
+    assert first.startswith(
+        f"node1 was fenced on {format_local_time(WHEN)} by node3 (peer is gone); `history failover node1`"
+    )
     assert asked == "  - the cluster itself asked for it: node2 led it then"
     assert second.startswith("node1 is online and runs ")
     pending = replace(fenced("pending"), when=0, delegate="")

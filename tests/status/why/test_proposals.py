@@ -12,11 +12,11 @@ from lxml import etree
 from hashell.cli import main
 from hashell.model.xmltext import parse
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.meaning import meaning_of
+from hashell.shell.meaning import classify_command
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.why.explain import explain_resource
-from hashell.status.why.proposals import proposals
-from hashell.status.why.story import resource_story
+from hashell.status.why.proposals import suggest_commands
+from hashell.status.why.story import build_resource_details
 from hashell.tui.consequences import after_command
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster
@@ -31,7 +31,7 @@ def offered() -> Iterator[tuple[Situation, str]]:
         cib = etree.fromstring(situation.xml)
         name, _, node = situation.ask.partition("@")
         places = snapshot_of(cib, when=1_700_000_100).board.places(name)
-        for command in proposals(explain_resource(cib, name, node), places):
+        for command in suggest_commands(explain_resource(cib, name, node), places):
             yield situation, command
 
 
@@ -42,7 +42,7 @@ OFFERED = list(offered())
 def test_what_is_well_is_left_alone(name: str) -> None:
     shot = snapshot_of(cluster(), when=1_700_000_100)
     for node in ("", "node1", "node2", "node3"):
-        assert resource_story(shot, name, node).commands == [], node
+        assert build_resource_details(shot, name, node).commands == [], node
 
 
 @pytest.mark.parametrize(
@@ -56,7 +56,7 @@ def test_a_proposal_does_what_it_is_offered_for(
     cib = etree.fromstring(situation.xml)
     name, _, node = situation.ask.partition("@")
     if command.startswith("resource cleanup "):
-        after = after_command(command, meaning_of(shlex.split(command)), cib)
+        after = after_command(command, classify_command(shlex.split(command)), cib)
         assert after is not None
     else:
         path = tmp_path / "cib.xml"
@@ -78,7 +78,7 @@ def test_what_only_a_running_cluster_can_do_is_a_command_all_the_same() -> None:
         while (below := level.level(name)) is not None:
             level, name = below, words.pop(0)
         found = level.command(name)
-        assert found and found.least() <= len(words) <= (found.most() or 99), command
+        assert found and found.least() <= len(words) <= (found.max_arguments() or 99), command
 
 
 def test_what_has_to_be_corrected_is_proposed_before_another_try() -> None:
@@ -94,7 +94,7 @@ def test_an_agent_that_is_nowhere_is_installed_and_tried_again_everywhere_at_onc
     )
     root = etree.fromstring(cib(primitive("web"), states=states))
     told = explain_resource(root, "web")
-    assert "resource cleanup web" in proposals(told, {})
-    assert not any(command.startswith("resource cleanup web ") for command in proposals(told, {}))
+    assert "resource cleanup web" in suggest_commands(told, {})
+    assert not any(command.startswith("resource cleanup web ") for command in suggest_commands(told, {}))
     firsts = {cause.first for answer in told.answers for cause in answer.causes}
     assert "install its agent on n1: apt-get install pacemaker-resource-agents" in firsts, firsts

@@ -65,7 +65,7 @@ def test_every_remedy_is_a_command(situation: Situation) -> None:
                 break
         command = level.command(words[0])
         assert command is not None, cause.remedy
-        most = command.most()
+        most = command.max_arguments()
         assert len(words) - 1 >= command.least(), cause.remedy
         assert most is None or len(words) - 1 <= most, cause.remedy
 

@@ -8,10 +8,10 @@ from lxml import etree
 from hashell.model.dates import from_epoch
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.simulation.plans import plan_of
-from hashell.status.times import clock
+from hashell.status.times import format_clock
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
-from hashell.status.why.story import resource_story
+from hashell.status.why.story import build_resource_details
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.board.test_wanted import without
 from tests.status.clusters import _op, cluster
@@ -33,7 +33,7 @@ def test_a_start_that_is_under_way_is_told_with_its_beginning_and_its_end() -> N
     )
     operation = root.find("status//lrm_rsc_op")
     operation.attrib.update(started | {"transition-magic": f"-1:193;{operation.get('transition-key')}"})
-    said = f"www is being started on n1 since {clock(NOW - 9, NOW)}, which may take 40 s"
+    said = f"www is being started on n1 since {format_clock(NOW - 9, NOW)}, which may take 40 s"
     assert first(root, "www").startswith(said)
 
 
@@ -89,7 +89,7 @@ def test_what_would_help_begins_with_the_parameter_that_the_reason_names() -> No
     root = cluster(db_failed=True)
     params = etree.SubElement(root.find(".//primitive[@id='db']"), "instance_attributes", id="p")
     etree.SubElement(params, "nvpair", id="p1", name="state", value="database")
-    story = resource_story(snapshot_of(root, when=NOW), "db")
+    story = build_resource_details(snapshot_of(root, when=NOW), "db")
     assert story.commands[:2] == ["configure edit db", "resource cleanup db"]
     root.find("status//lrm_resource[@id='db']").append(etree.fromstring(_op("db", "monitor", 22, 1, name="second")))
-    assert "resource stop db" in resource_story(snapshot_of(root, when=NOW), "db").commands
+    assert "resource stop db" in build_resource_details(snapshot_of(root, when=NOW), "db").commands

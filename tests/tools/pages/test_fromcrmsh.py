@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Command, Level, shown_levels
+from hashell.shell.commandtypes import Command, Level, iter_unique_levels
 from tests.tools.pages.crmsh_commands import COMMANDS
 from tools.pages.fromcrmsh import verdict
 
 OURS = [
     (" ".join((*path, command.name)), command)
-    for path, level in shown_levels(root_level())
+    for path, level in iter_unique_levels(root_level())
     for command in level.commands
     if not command.hidden
 ]

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from hashell.client.source import LiveSource
 from hashell.tui.app import Monitor
-from hashell.tui.operator import ClusterOperator
-from hashell.tui.sources import watched_source
+from hashell.tui.operator import ClusterChangeExecutor
+from hashell.tui.sources import target_for_source
 from hashell.tui.storyview import StoryView
 from hashell.tui.studio.addbox import AddBox
 from hashell.tui.studio.formview import FieldInput, FormView
@@ -27,8 +27,8 @@ async def play(folder: Path, address: str = "127.0.0.100") -> list[Frame]:
     """Start a cluster in a folder, and play. address: where the website is to be."""
     async with running(folder, 3) as cluster:
         source = LiveSource(cluster.node_settings("node2"))
-        await ClusterOperator(source).run("cluster wait_for_startup")
-        app = Monitor([watched_source(source)])
+        await ClusterChangeExecutor(source).run("cluster wait_for_startup")
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=SIZE) as pilot:
             await until(pilot, lambda: "3/3 online" in shown(app) and "Started" in rows(app).get("fencing", []))
             camera = Camera(app, pilot)

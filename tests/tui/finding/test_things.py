@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from hashell.status.board.snapshot import snapshot_of
-from hashell.tui.finding.things import actions, fitting, of_the_board
+from hashell.tui.finding.things import action_items, board_items, match_items
 from tests.status.clusters import cluster
 
 
 def values(text: str, *, drawing: bool = False, able: bool = True) -> list[str]:
     cib = cluster()
-    things = [*actions(drawing, able), *of_the_board(snapshot_of(cib).board, cib)]
-    return [value for value, _, _ in fitting(things, text)]
+    things = [*action_items(drawing, able), *board_items(snapshot_of(cib).board, cib)]
+    return [value for value, _, _ in match_items(things, text)]
 
 
 def test_every_thing_and_every_action_is_found() -> None:

@@ -20,9 +20,9 @@ from hashell.tui.action import Action
 from hashell.tui.plain import session
 from hashell.tui.plain.saying import changed_lines
 from hashell.tui.plain.session import PlainMonitor
-from hashell.tui.plain.words import ACTIONS, LOOKS
-from hashell.tui.settling import Tell
-from hashell.tui.sources import watched_source
+from hashell.tui.plain.words import ACTIONS, QUERIES
+from hashell.tui.settling import ProgressCallback
+from hashell.tui.sources import target_for_source
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage
 from tests.tui.studio.desk import cib_file
@@ -35,7 +35,7 @@ class Listener:
         self.lines: list[str] = []
         self._more = asyncio.Event()
 
-    def hear(self, line: str) -> None:
+    def update_members(self, line: str) -> None:
         assert "\n" not in line and not set(line) & set("│─┌╭▶→")
         self.lines.append(line)
         self._more.set()
@@ -55,7 +55,7 @@ class Listener:
 @contextlib.asynccontextmanager
 async def plain(*stages: Stage, read_only: bool = False) -> AsyncIterator[tuple[PlainMonitor, Listener]]:
     ear = Listener()
-    monitor = PlainMonitor([stage.watched for stage in stages], ear.hear, read_only=read_only)
+    monitor = PlainMonitor([stage.watched for stage in stages], ear.update_members, read_only=read_only)
     running = asyncio.ensure_future(monitor.run())
     await ear.until("Type help")
     try:
@@ -129,7 +129,7 @@ async def test_every_word_that_looks_says_something() -> None:
         "help": "fence NODE",
     }
     async with plain(stage) as (monitor, ear):
-        for word in LOOKS:
+        for word in QUERIES:
             if word != "quit":
                 ear.lines.clear()
                 monitor.lines.put_nowait(word + arguments.get(word, ""))
@@ -167,7 +167,7 @@ async def test_who_waits_for_a_change_is_answered_and_may_change_more(monkeypatc
     stage, finished = Stage(), asyncio.Event()
     at_once = stage.operator.carry_out
 
-    async def carry_out(action: Action, tell: Tell) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
         if action.verb == "fence":
             await finished.wait()
         return await at_once(action, tell)
@@ -215,7 +215,7 @@ async def test_who_may_have_locked_himself_out_can_look_before_he_says_that_he_i
     async def of(*about: object) -> Way:
         return way
 
-    monkeypatch.setattr(session.WayBack, "of", of)
+    monkeypatch.setattr(session.PendingRollback, "of", of)
     async with plain(Stage()) as (monitor, ear):
         monitor.lines.put_nowait("stop db")
         await ear.until("Type yes or no.")
@@ -254,7 +254,7 @@ async def test_who_may_only_look_asks_the_shell_for_what_it_tells() -> None:
 async def test_what_a_command_says_has_no_passwords(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage()
 
-    async def run(command: str, tell: Tell | None) -> str:
+    async def run(command: str, tell: ProgressCallback | None) -> str:
         return f"{command}: test_passwd=sesame"
 
     monkeypatch.setattr(stage.operator, "run", run)
@@ -312,7 +312,7 @@ async def test_an_open_quote_is_a_mistake_of_who_types() -> None:
 async def test_the_log_as_a_script_takes_back_nothing_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     stage = Stage()
-    stage.watched = watched_source(FileSource(cib_file(tmp_path)))
+    stage.watched = target_for_source(FileSource(cib_file(tmp_path)))
     async with plain(stage) as (monitor, ear):
         for typed in ("stop db", "undo"):
             monitor.lines.put_nowait(typed)

@@ -13,7 +13,7 @@ from textual.widgets import Static
 from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
 from hashell.tui.app import Monitor
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 from hashell.tui.studio.addbox import AddBox
 from hashell.tui.studio.screen import Studio
 from hashell.tui.studio.textview import TextView
@@ -32,7 +32,7 @@ async def monitor(
     path: Path, size: tuple[int, int] = (100, 30), **options: bool
 ) -> AsyncIterator[tuple[Monitor, Pilot[int]]]:
     """The board of a file, once it is read."""
-    app = Monitor([watched_source(FileSource(path))], **options)
+    app = Monitor([target_for_source(FileSource(path))], **options)
     async with app.run_test(size=size, notifications=True) as pilot:
         await until(pilot, lambda: not app.views[0].trouble and len(app.board_grid().rows) > 1)
         yield app, pilot

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.grammar.check import check
-from hashell.tui.studio.keys import here
+from hashell.tui.studio.keys import with_editor_keys
 from tests.grammar.sentences.constraints import configured
 
 FAULTY = """
@@ -17,7 +17,7 @@ primitive none ocf:heartbeat:nobody-has-this op monitor interval=10s
 
 def test_no_command_of_the_shell_is_advised() -> None:
     config = configured(FAULTY)
-    advised = {here(found.remedy()) for found in check(config, config.objects())}
+    advised = {with_editor_keys(found.remedy()) for found in check(config, config.objects())}
     assert {
         "key F tells how to define one, and how to go on without",
         "key Enter on mail adds one",
@@ -25,4 +25,4 @@ def test_no_command_of_the_shell_is_advised() -> None:
         "key a shows the agents; ^S y takes it without a check",
     } <= advised
     assert not [text for text in advised if "`" in text]
-    assert here(NotCommitted().remedy(), reviewed=True) == "correct the configuration; y takes it as it is"
+    assert with_editor_keys(NotCommitted().remedy(), reviewed=True) == "correct the configuration; y takes it as it is"

@@ -14,8 +14,8 @@ from hashell.model.version import CibVersion
 from hashell.stack.wire.cib.client import CibClient
 from hashell.tui import feed, wayback
 from hashell.tui.app import Monitor
-from hashell.tui.operator import ClusterOperator
-from hashell.tui.sources import watched_source
+from hashell.tui.operator import ClusterChangeExecutor
+from hashell.tui.sources import target_for_source
 from hashell.tui.studio import review
 from hashell.tui.studio.review import Review
 from hashell.tui.studio.screen import Studio
@@ -33,9 +33,9 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(feed, "CATCH_UP_SECONDS", DEADLINE)
     async with running(tmp_path / "c") as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        operator = ClusterOperator(source)
+        operator = ClusterChangeExecutor(source)
         await operator.run("cluster wait_for_startup")
-        app = Monitor([watched_source(source)])
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "1/1 online" in shown(app))
             screen = await studio(app, pilot)
@@ -58,7 +58,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert "two" in said(app.screen, "review-state")
             await press(pilot, "escape")
 
-            monkeypatch.setattr(review, "what_is_cut", lambda *_: "you are connected to 192.0.2.9")
+            monkeypatch.setattr(review, "describe_lockout", lambda *_: "you are connected to 192.0.2.9")
             monkeypatch.setattr(wayback, "KEEP_SECONDS", 6.0)
             before = CibVersion.of(app.view.live.cib).epoch
             await draw("primitive three ocf:pacemaker:Dummy op monitor interval=10s")
@@ -77,7 +77,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             monkeypatch.setattr("hashell.client.confirming._SECONDS", DEADLINE)
             await draw("primitive three ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: "Still there?" in said(app.screen, "review-keys"))
-            again = Monitor([watched_source(source)])
+            again = Monitor([target_for_source(source)])
             async with again.run_test(size=(80, 24)) as other:
                 await until(other, lambda: "Keep the change that was just made on node1?" in shown(again))
                 await press(other, *"node1", "enter")
@@ -85,7 +85,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert "three" in await operator.run("configure show")
             await press(pilot, "escape")
 
-            monkeypatch.setattr(review, "fenced_here", lambda *_: "node1")
+            monkeypatch.setattr(review, "fenced_local_node", lambda *_: "node1")
             await draw("primitive four ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: "Have node1 fenced, through which you work?" in shown(app))
             await press(pilot, "escape")
@@ -97,8 +97,8 @@ async def test_a_draft_outlives_the_node_it_was_begun_on(tmp_path: Path, monkeyp
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     async with running(tmp_path / "c", 3) as cluster:
         source = LiveSource(cluster.node_settings("node1"))
-        await ClusterOperator(source).run("cluster wait_for_startup")
-        app = Monitor([watched_source(source)])
+        await ClusterChangeExecutor(source).run("cluster wait_for_startup")
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "3/3 online" in shown(app))
             screen = await studio(app, pilot)
@@ -118,7 +118,7 @@ async def test_a_commit_is_finished_by_the_next_node(tmp_path: Path, monkeypatch
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     async with running(tmp_path / "c", 3) as cluster:
         source, frozen = LiveSource(cluster.node_settings("node1")), cib_manager(cluster)
-        await ClusterOperator(source).run("cluster wait_for_startup")
+        await ClusterChangeExecutor(source).run("cluster wait_for_startup")
         apply_diff = CibClient.apply_diff
 
         async def to_a_frozen_one(client: CibClient, *change: object) -> None:
@@ -126,7 +126,7 @@ async def test_a_commit_is_finished_by_the_next_node(tmp_path: Path, monkeypatch
             os.kill(frozen, signal.SIGSTOP)
             await apply_diff(client, *change)  # type: ignore[arg-type]
 
-        app = Monitor([watched_source(source)])
+        app = Monitor([target_for_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "3/3 online" in shown(app))
             screen = await studio(app, pilot)

@@ -15,7 +15,7 @@ from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
 from hashell.tui.app import Monitor
 from hashell.tui.feed import Feed
-from hashell.tui.sources import watched_source
+from hashell.tui.sources import target_for_source
 from hashell.tui.studio.screen import Studio
 from tests.status.clusters import cluster
 from tests.tui.stage import drawn, until
@@ -52,7 +52,7 @@ async def draw(pilot: Pilot[int]) -> None:
 
 @pytest.mark.parametrize("size", [(80, 24), (110, 30)])
 def test_a_draft(snap_compare: Callable[..., bool], tmp_path: Path, size: tuple[int, int]) -> None:
-    app = Monitor([watched_source(FileSource(cib_file(tmp_path, healthy())))])
+    app = Monitor([target_for_source(FileSource(cib_file(tmp_path, healthy())))])
     assert snap_compare(app, terminal_size=size, run_before=draw)
 
 

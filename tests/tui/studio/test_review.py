@@ -19,11 +19,11 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
 from hashell.tui.app import Monitor
 from hashell.tui.studio import review
-from hashell.tui.studio.engine import Engine
+from hashell.tui.studio.engine import SimulationProcess
 from hashell.tui.studio.overlapbox import OverlapBox
 from hashell.tui.studio.review import Review
 from hashell.tui.studio.screen import Studio
-from hashell.tui.wayback import TOO_LATE, WayBack
+from hashell.tui.wayback import TOO_LATE, PendingRollback
 from tests.status.clusters import cluster
 from tests.tui.stage import press, until
 from tests.tui.studio.desk import cib_file, monitor, said, shown, studio, write
@@ -103,7 +103,7 @@ async def test_when_no_node_answers_the_draft_stays(
         raise HashellError(NotConnected(where="node node1"))
 
     monkeypatch.setattr(Draft, "commit", lost)
-    monkeypatch.setattr(review, "_AWAY_SECONDS", 0.0)
+    monkeypatch.setattr(review, "_FAILOVER_TIMEOUT", 0.0)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         await screen.change(lambda draft: draft.delete("db", force=True))
@@ -129,7 +129,7 @@ async def test_a_frozen_node_is_no_end_of_a_commit(tmp_path: Path, monkeypatch: 
 
     monkeypatch.setattr(Draft, "commit", frozen_at_first)
     monkeypatch.setattr(Draft, "break_off", lambda draft: broken_off.set())
-    monkeypatch.setattr(review, "_AWAY_SECONDS", 0.0)
+    monkeypatch.setattr(review, "_FAILOVER_TIMEOUT", 0.0)
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
@@ -154,7 +154,7 @@ async def test_a_committed_draft_is_not_offered_again_and_what_came_of_it_stays_
         states.append(said(app.screen, "review-state"))
         return wrong
 
-    monkeypatch.setattr(review, "settled", settled)
+    monkeypatch.setattr(review, "wait_for_commit", settled)
     monkeypatch.setattr(review, "new_problems", lambda before, after: list(wrong))
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
@@ -181,8 +181,8 @@ async def test_a_cluster_that_is_too_busy_to_answer_is_asked_until_it_is_at_rest
         await goes_on.wait()
         return []
 
-    monkeypatch.setattr(review, "settled", settled)
-    monkeypatch.setattr(review, "_AWAY_SECONDS", 0.0)
+    monkeypatch.setattr(review, "wait_for_commit", settled)
+    monkeypatch.setattr(review, "_FAILOVER_TIMEOUT", 0.0)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         await screen.change(lambda draft: draft.delete("db", force=True))
@@ -246,13 +246,13 @@ async def test_the_way_back_stays_when_the_cluster_is_not_heard_of_any_more(
     back = Guarded()
 
     async def arm(screen: Review, *_: object) -> None:
-        screen._back = WayBack(back, "")  # type: ignore[arg-type]
+        screen._back = PendingRollback(back, "")  # type: ignore[arg-type]
 
     async def settled(*_: object) -> list[str]:
         raise failed("the connection is lost", "")
 
     monkeypatch.setattr(Review, "_arm", arm)
-    monkeypatch.setattr(review, "settled", settled)
+    monkeypatch.setattr(review, "wait_for_commit", settled)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         await write(app, pilot, "primitive one ocf:pacemaker:Dummy op monitor interval=10s")
@@ -277,7 +277,7 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
     back.over = True
 
     async def arm(screen: Review, *_: object) -> None:
-        screen._back = WayBack(back, "")  # type: ignore[arg-type]
+        screen._back = PendingRollback(back, "")  # type: ignore[arg-type]
 
     async def settled(_source: object, _before: object, tell: Callable[[str], None]) -> list[str]:
         await at_rest.wait()
@@ -285,7 +285,7 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
         return []
 
     monkeypatch.setattr(Review, "_arm", arm)
-    monkeypatch.setattr(review, "settled", settled)
+    monkeypatch.setattr(review, "wait_for_commit", settled)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         await screen.change(lambda draft: draft.delete("db", force=True))
@@ -307,13 +307,13 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
 
 async def test_nothing_is_committed_before_it_is_seen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    ready, plan = asyncio.Event(), Engine.forecast
+    ready, plan = asyncio.Event(), SimulationProcess.forecast
 
-    async def slow(engine: Engine, *question: object) -> object:
+    async def slow(engine: SimulationProcess, *question: object) -> object:
         await ready.wait()
         return await plan(engine, *question)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(Engine, "forecast", slow)
+    monkeypatch.setattr(SimulationProcess, "forecast", slow)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         screen.outline.go_to("db")
@@ -334,14 +334,14 @@ async def test_the_plan_that_is_committed_is_the_one_on_the_screen(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    ready, plan, path = asyncio.Event(), Engine.forecast, cib_file(tmp_path)
+    ready, plan, path = asyncio.Event(), SimulationProcess.forecast, cib_file(tmp_path)
     ready.set()
 
-    async def slow(engine: Engine, *question: object) -> object:
+    async def slow(engine: SimulationProcess, *question: object) -> object:
         await ready.wait()
         return await plan(engine, *question)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(Engine, "forecast", slow)
+    monkeypatch.setattr(SimulationProcess, "forecast", slow)
     told, notify = [], Monitor.notify
     monkeypatch.setattr(Monitor, "notify", lambda app, text, **how: (told.append(text), notify(app, text, **how)))
     async with monitor(path) as (app, pilot):
@@ -400,7 +400,7 @@ async def test_whoever_is_to_keep_a_change_hears_of_what_fails_after_it_was_done
     wrong: list[str] = []
 
     async def arm(screen: Review, *_: object) -> None:
-        screen._back = WayBack(Guarded(), "")  # type: ignore[arg-type]
+        screen._back = PendingRollback(Guarded(), "")  # type: ignore[arg-type]
 
     monkeypatch.setattr(Review, "_arm", arm)
     monkeypatch.setattr(review, "new_problems", lambda before, after: list(wrong))

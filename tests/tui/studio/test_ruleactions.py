@@ -69,7 +69,7 @@ async def test_the_graph_follows_changes(tmp_path: Path) -> None:
         canvas = app.screen.query_one(GraphCanvas)
         await until(pilot, lambda: canvas.subject == "web")
         await screen.change(lambda draft: draft.put("colocation db-with-web inf: db web"))
-        await until(pilot, lambda: "db-with-web" in canvas.rules_here())
+        await until(pilot, lambda: "db-with-web" in canvas.selected_constraints())
         assert canvas.subject == "web"
 
 

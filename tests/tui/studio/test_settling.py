@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hashell.tui.studio.filebox import saved
+from hashell.tui.studio.filebox import saved_message
 from hashell.tui.studio.settling import new_problems
 from hashell.tui.studio.tree import ConfigurationTree
 from tests.status.clusters import cluster
@@ -19,8 +19,8 @@ def test_what_helps_is_a_key() -> None:
 
 
 def test_a_drawing_is_said_to_be_in_no_cluster_yet(tmp_path: Path) -> None:
-    assert "`hashell configure load update web.crm`" in saved(tmp_path / "web.crm")
-    assert saved(tmp_path / "cib.xml") == f"saved: {tmp_path / 'cib.xml'}"
+    assert "`hashell configure load update web.crm`" in saved_message(tmp_path / "web.crm")
+    assert saved_message(tmp_path / "cib.xml") == f"saved: {tmp_path / 'cib.xml'}"
 
 
 async def test_what_is_not_read_yet_does_not_look_empty() -> None:

@@ -16,9 +16,9 @@ from hashell.status.board.build import build_board
 from hashell.tui import clusteractions
 from hashell.tui.app import Monitor
 from hashell.tui.storyview import StoryView
-from hashell.tui.studio.around import around, now_of
+from hashell.tui.studio.around import describe_current_state, object_status_lines
 from hashell.tui.studio.formview import FormView
-from hashell.tui.studio.reviewtext import put_off
+from hashell.tui.studio.reviewtext import deferred_effects_warning
 from hashell.tui.studio.screen import Studio
 from tests.authoring.forms.desk import configured
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
@@ -43,7 +43,7 @@ def stale_with(app: Monitor, *words: str) -> bool:
 
 
 def now(root: etree._Element, name: str, keyword: str = "primitive") -> list[str]:
-    return list(now_of(Entry(SERVICES, name, keyword, name, ""), build_board(root)))
+    return list(describe_current_state(Entry(SERVICES, name, keyword, name, ""), build_board(root)))
 
 
 def test_what_a_lost_node_had_is_not_said_to_run() -> None:
@@ -64,7 +64,7 @@ def test_nor_is_what_has_failed_what_nobody_watches_or_a_half_of_a_group() -> No
 def test_a_part_without_quorum_speaks_for_itself_only() -> None:
     root = cluster(lost=2)
     root.set("have-quorum", "0")
-    told = around(Entry(SERVICES, "db", "primitive", "db", ""), configured(""), build_board(root))
+    told = object_status_lines(Entry(SERVICES, "db", "primitive", "db", ""), configured(""), build_board(root))
     assert told[1:3] == ["As seen here; the others may have quorum", "  does not run"]
 
 
@@ -106,8 +106,8 @@ async def test_what_is_urgent_stands_above_every_view(tmp_path: Path) -> None:
 def test_the_review_names_what_is_left_alone() -> None:
     resting = Cib(cluster())
     set_meta(resting, "web", "maintenance", "true")
-    assert put_off(resting.root).startswith("The cluster leaves web alone.")
-    assert not put_off(with_options(cluster(), maintenance_mode="false"))
+    assert deferred_effects_warning(resting.root).startswith("The cluster leaves web alone.")
+    assert not deferred_effects_warning(with_options(cluster(), maintenance_mode="false"))
 
 
 async def test_the_proposal_to_edit_opens_the_form(tmp_path: Path) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.shell.commandtypes import Command, Level, shown_levels
+from hashell.shell.commandtypes import Command, Level, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from tools.pages.man.roff import Page, body, bold, entry, escaped, prose, shown
 from tools.pages.manual import NEEDS, sentence
@@ -25,7 +25,7 @@ def name_of(path: tuple[str, ...]) -> str:
 
 
 def pages(root: Level) -> Iterator[Page]:
-    levels = sorted(shown_levels(root))
+    levels = sorted(iter_unique_levels(root))
     names = {level.name: name_of(path) for path, level in levels}
     for path, level in levels:
         if not path:

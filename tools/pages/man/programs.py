@@ -12,7 +12,7 @@ from hashell import demo
 from hashell.exporter import main as exporter
 from hashell.shell import simulate
 from hashell.shell.commandline import USAGE
-from hashell.shell.commandtypes import Level, shown_levels
+from hashell.shell.commandtypes import Level, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from hashell.tui import main as monitor
 from tools.pages.exitcodes import EXIT_CODES
@@ -112,7 +112,7 @@ def codes_of(meanings: Mapping[int, str]) -> str:
 
 
 def _hashell(root: Level) -> Page:
-    below = [name_of(path) for path, _ in sorted(shown_levels(root)) if path]
+    below = [name_of(path) for path, _ in sorted(iter_unique_levels(root)) if path]
     others = [name_of((name,)) for name in PROGRAMS]
     also = [f"{name}(1)" for name in sorted([*below, *others])]
     page = Page("hashell", 1, "the shell of a high-availability cluster", [*also, "hashelld(8)", "hashell-remoted(8)"])

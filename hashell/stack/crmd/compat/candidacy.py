@@ -17,7 +17,7 @@ from hashell.stack.election.core import Age
 _SENIOR = 1_000_000_000
 
 
-def age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
+def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
     """Return the CPU time to report in a DC election.
 
     `preference` is the `dc-preference` option: OURS, THEIRS or the majority. `others` are the other active nodes and

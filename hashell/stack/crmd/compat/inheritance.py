@@ -16,10 +16,10 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption, shallow
+from hashell.model.document import CallOption, shallow_copy
 from hashell.model.operation.history import was_active
 from hashell.model.values import is_true
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import ExecutorState
 from hashell.stack.crmd.fsa import State
@@ -27,16 +27,16 @@ from hashell.stack.crmd.membership.peers import THEIRS
 from hashell.stack.effects import SetTimer
 
 INHERITANCE_TIMER = "inheritance"
-_LOOK = 1.0  #: seconds
+_POLL_INTERVAL = 1.0  #: seconds
 # Number of checks after which an unprobed resource is assumed to be no longer configured for this node.
-_LOOKS = 10
+_MAX_POLLS = 10
 # Maps a pending operation to the operation whose effect lasts until it completes.
 _BEFORE = {"stop": "start", "demote": "promote"}
 _UNRECORDED = "//nvpair[@name='record-pending'] | //op[@record-pending]"
 _PENDING = str(int(ExecStatus.PENDING))
 
 
-class Inheritance:
+class InheritedResources:
     """Ignores a premature shutdown order, and requests another once all resources are probed."""
 
     def __init__(self, context: Context, executor: ExecutorState) -> None:
@@ -57,7 +57,7 @@ class Inheritance:
 
         This is the only time when the CIB is synchronized and the DC has not yet replaced that history.
         """
-        if self.ctx.led_by != THEIRS or not self._executor.unprobed():
+        if self.ctx.led_by != THEIRS or not self._executor.has_unprobed():
             confirm()
             return
         offers = self._offers
@@ -74,14 +74,14 @@ class Inheritance:
                 wish()
                 confirm()
 
-        path = f"//node_state[@uname={literal(self.ctx.name)}]/lrm | {_UNRECORDED}"
+        path = f"//node_state[@uname={xpath_literal(self.ctx.name)}]/lrm | {_UNRECORDED}"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _inherit(self, resource: etree._Element) -> None:
         id = resource.get("id", "")
         pending = [op.get("operation") for op in resource if op.get("op-status") == _PENDING]
         if id in self._executor.registered and was_active(resource):
-            self._executor.inherited[id] = _as_running(resource)
+            self._executor.inherited[id] = _build_active_history(resource)
             self._executor.going.update([id] if _BEFORE.keys() & pending else [])
         elif len(resource) > len(pending):
             self._stopped.add(id)
@@ -92,19 +92,22 @@ class Inheritance:
         If this node were lost before they finish, that DC would consider it cleanly stopped.
         """
         may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
-        if not may_be_theirs or not self._executor.unprobed(but=self._stopped):
+        if not may_be_theirs or not self._executor.has_unprobed(but=self._stopped):
             return False
-        self._vain += self.ctx.dc is not None and not self._probing()
-        return self._vain <= _LOOKS
+        self._vain += self.ctx.dc is not None and not self._is_probing()
+        return self._vain <= _MAX_POLLS
 
-    def holds_back(self) -> bool:
+    def delays_shutdown(self) -> bool:
         """Return whether the DC's shutdown order is premature and must be ignored."""
         if self._looks is None and not self._known:
-            left = self._executor.registered.keys() & {*self._executor.active(), *self._executor.untouched()}
-            if self._executor.unprobed() or left:
+            left = self._executor.registered.keys() & {
+                *self._executor.active(),
+                *self._executor.list_unhandled_inherited(),
+            }
+            if self._executor.has_unprobed() or left:
                 self.ctx.log("notice", "delaying shutdown until the DC has probed the previous controller's resources")
-                self._looks = _LOOKS
-                self.ctx.emit(SetTimer(INHERITANCE_TIMER, _LOOK))
+                self._looks = _MAX_POLLS
+                self.ctx.emit(SetTimer(INHERITANCE_TIMER, _POLL_INTERVAL))
             else:
                 self._known = True
         return not self._known
@@ -114,25 +117,25 @@ class Inheritance:
         if not self._looks:
             self._known = True
             return True
-        if not self._probing():
-            self._looks = self._looks - 1 if self._executor.unprobed() else 0
-        self.ctx.emit(SetTimer(INHERITANCE_TIMER, _LOOK))
+        if not self._is_probing():
+            self._looks = self._looks - 1 if self._executor.has_unprobed() else 0
+        self.ctx.emit(SetTimer(INHERITANCE_TIMER, _POLL_INTERVAL))
         return False
 
-    def _probing(self) -> bool:
+    def _is_probing(self) -> bool:
         return any(op.action == "monitor" and not op.interval_ms for op in self._executor.running.values())
 
 
-def _as_running(resource: etree._Element) -> etree._Element:
+def _build_active_history(resource: etree._Element) -> etree._Element:
     """Return an `<lrm_resource>` showing the resource as active, without the previous controller's monitors.
 
     A synthetic probe result precedes the last operation. A pending stop overwrites that operation, and on its own would
     make the scheduler consider the resource stopped, so the node would not be fenced if it were lost.
     """
-    kept = shallow(resource)
+    kept = shallow_copy(resource)
     for op in resource.iterfind("lrm_rsc_op"):
         if op.get("id", "").endswith("_last_0"):
-            kept.extend((_found(op, resource.get("id", "")), last := shallow(op)))
+            kept.extend((_build_probe_entry(op, resource.get("id", "")), last := shallow_copy(op)))
             task = _BEFORE.get(op.get("operation", ""))
             if task is not None and op.get("op-status") == _PENDING:
                 last.attrib.update({"operation": task, "operation_key": f"{resource.get('id')}_{task}_0"})
@@ -141,11 +144,11 @@ def _as_running(resource: etree._Element) -> etree._Element:
     return kept
 
 
-def _found(op: etree._Element, id: str) -> etree._Element:
+def _build_probe_entry(op: etree._Element, id: str) -> etree._Element:
     """Build the history entry of a probe that unexpectedly found the resource active."""
     action, transition, _, uuid = (*op.get("transition-key", "").split(":"), "", "", "", "")[:4]
     key = f"{action}:{transition}:7:{uuid}"
-    probe = shallow(op)
+    probe = shallow_copy(op)
     probe.attrib.update({"id": f"{id}_last_failure_0", "operation": "monitor", "operation_key": f"{id}_monitor_0"})
     probe.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "0"})
     probe.attrib.update({"transition-key": key, "transition-magic": f"0:0;{key}"})

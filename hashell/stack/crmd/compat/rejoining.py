@@ -20,7 +20,7 @@ REJOIN_TIMER = "rejoin"
 _FIRST, _LAST = 0.5, 64.0
 
 
-class Rejoining:
+class RejoinAfterFencing:
     """Polls the CIB and rejoins if it shows this node as not joined."""
 
     def __init__(self, context: Context, joiner: Joiner) -> None:
@@ -39,12 +39,12 @@ class Rejoining:
     def look(self) -> None:
         """Query this node's join state in the CIB and schedule the next check."""
         path = f"/cib/status/node_state[@id='{self._ctx.node_id}'][@join='down']"
-        self._ctx.cib("cib_query", path, None, CallOption.XPATH, self._found)
+        self._ctx.cib("cib_query", path, None, CallOption.XPATH, self._handle_join_state)
         self._pause *= 2
         if self._pause <= _LAST:
             self._ctx.emit(SetTimer(REJOIN_TIMER, self._pause))
 
-    def _found(self, rc: int, _state: etree._Element | None) -> None:
+    def _handle_join_state(self, rc: int, _state: etree._Element | None) -> None:
         if not rc and self._ctx.state in (State.NDC, State.PEN) and self._ctx.dc:
             self._announce()
 

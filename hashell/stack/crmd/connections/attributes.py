@@ -14,12 +14,12 @@ from hashell.stack.wire.ipc.client import IpcError
 log = logging.getLogger(__name__)
 
 # The effects that the attribute manager performs.
-Asked = fx.AttrdUpdate | fx.AttrdClearFailures | fx.AttrdPurge | fx.AttrdRefresh
+AttrdEffect = fx.AttrdUpdate | fx.AttrdClearFailures | fx.AttrdPurge | fx.AttrdRefresh
 
 # Seconds to wait for the attribute manager before logging a warning, or before giving up at shutdown.
 _WAIT = 10.0
 # Reply timeout in seconds. A slow daemon will still process the request, and a hung one is killed sooner.
-_ANSWER = 300.0
+_REPLY_TIMEOUT = 300.0
 
 
 class AttributesConnection:
@@ -30,20 +30,20 @@ class AttributesConnection:
 
     def __init__(self, settings: NodeSettings) -> None:
         self.patience = _WAIT  # seconds that `close` waits for queued requests
-        self._client = AttrdClient(settings, CLIENT_NAME, timeout=_ANSWER, on_lost=self._lost)
+        self._client = AttrdClient(settings, CLIENT_NAME, timeout=_REPLY_TIMEOUT, on_lost=self._resend_own_attributes)
         self._worker = Worker()
         self._lasting: dict[tuple[str, str], fx.AttrdUpdate] = {}
 
-    def do(self, effect: Asked) -> None:
+    def do(self, effect: AttrdEffect) -> None:
         if isinstance(effect, fx.AttrdUpdate) and len(effect.values) == 1 and effect.values[0][0].startswith("#"):
             self._lasting[effect.host, effect.values[0][0]] = effect
         self._worker.put(lambda: self._send(effect))
 
-    def _lost(self) -> None:
+    def _resend_own_attributes(self) -> None:
         for effect in list(self._lasting.values()):
             self.do(effect)
 
-    async def _send(self, effect: Asked) -> None:
+    async def _send(self, effect: AttrdEffect) -> None:
         while True:
             try:
                 await self._client.connect(_WAIT)
@@ -59,10 +59,10 @@ class AttributesConnection:
                     raise  # rejected, so retrying is pointless
                 log.info("the attribute manager disconnected during a request, retrying: %s", error)
             except TimeoutError:
-                log.warning("the attribute manager has not answered for %d seconds: asking again", _ANSWER)
+                log.warning("the attribute manager has not answered for %d seconds: asking again", _REPLY_TIMEOUT)
                 await self._client.close()
 
-    async def _ask(self, effect: Asked) -> None:
+    async def _ask(self, effect: AttrdEffect) -> None:
         if isinstance(effect, fx.AttrdClearFailures):
             interval = f"{effect.interval_ms}ms" if effect.operation else None
             await self._client.clear_failures(

@@ -22,7 +22,7 @@ from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdClient, LrmdError
 log = logging.getLogger(__name__)
 
 
-def dated(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
+def add_start_timestamp(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
     """Add the request time, in CLOCK_BOOTTIME nanoseconds, to a start operation; return other effects unchanged.
 
     By the time the executor runs the start, this node may have left the membership and another node may have started
@@ -34,7 +34,7 @@ def dated(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
     return replace(effect, operation=replace(effect.operation, parameters=parameters))
 
 
-async def give_order(
+async def send_to_executor(
     executor: ExecutorCalls,
     effect: fx.ExecutorEffect,
     on_refused: Callable[[int, int, str], None],
@@ -86,7 +86,7 @@ class ExecutorConnection:
         return await self._client.registered()
 
     def do(self, effect: fx.ExecutorEffect) -> None:
-        self._worker.put(lambda: give_order(self._client, effect, self._on_refused, self._on_cancelled))
+        self._worker.put(lambda: send_to_executor(self._client, effect, self._on_refused, self._on_cancelled))
 
     def metadata(self, asked: FetchMetadata) -> None:
         self._fetches.start(self._fetch(asked.agent))

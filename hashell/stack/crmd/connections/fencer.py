@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agentcodes import outcome_words
+from hashell.model.agentcodes import describe_agent_result
 from hashell.model.alerts import FENCING, AlertEvent
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
@@ -45,12 +45,14 @@ class FencerConnection:
         self._fencers = 0  # number of connections made so far
         self._ready = asyncio.Event()
         self._tasks = BackgroundTasks(vital=True)
-        self._tasks.start(self._keep())
+        self._tasks.start(self._keep_connected())
 
-    async def _keep(self) -> None:
+    async def _keep_connected(self) -> None:
         while True:
             gone = asyncio.Event()
-            client = FencerClient(self._settings, name=CLIENT_NAME, on_notify=self._notified, on_lost=gone.set)
+            client = FencerClient(
+                self._settings, name=CLIENT_NAME, on_notify=self._handle_notification, on_lost=gone.set
+            )
             try:
                 await client.connect(30.0)
                 self._client, self._fencers = client, self._fencers + 1
@@ -82,7 +84,7 @@ class FencerConnection:
             log.warning("fencing of %s: %s", asked.target, error or "no answer from the fencer")
         self._on_result(asked.token, ok, has_device)
 
-    def _notified(self, kind: str, element: etree._Element) -> None:
+    def _handle_notification(self, kind: str, element: etree._Element) -> None:
         if kind != "st_notify_fence":
             return
         self._tell(_fencing_event(element))
@@ -106,7 +108,7 @@ def _fencing_event(element: etree._Element) -> AlertEvent:
     client = element.get("st_clientname") or "<unknown>"
     desc = (
         f"Operation {action} of {target} by {element.get('st_delegate') or '<no-one>'} for "
-        f"{client}@{element.get('st_origin', '')}: {outcome_words(rc, status)}{f' ({reason})' if reason else ''} "
+        f"{client}@{element.get('st_origin', '')}: {describe_agent_result(rc, status)}{f' ({reason})' if reason else ''} "
         f"(ref={element.get('st_remote_op', '')})"
     )
     return AlertEvent(FENCING, {"node": target, "task": "st_notify_fence", "desc": desc, "rc": str(rc)})

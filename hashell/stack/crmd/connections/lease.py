@@ -22,8 +22,8 @@ _ALONE, _FENCED = "lease.alone", "lease.fenced"
 _STATE, _SILENT = "runtime.lease.state", "runtime.lease.silent."
 _CHANGES = TRACK_ADD | TRACK_MODIFY | TRACK_DELETE
 # Read timeout in seconds. After a timeout no lease counts as expired, so recovery waits for the fence device.
-_PATIENCE = 2.0
-_PAUSE = 1.0  # seconds before retrying a failed read
+_CMAP_TIMEOUT = 2.0
+_RETRY_DELAY = 1.0  # seconds before retrying a failed read
 
 
 class LeaseConnection:
@@ -46,23 +46,23 @@ class LeaseConnection:
     def read(self, lost: Iterable[int]) -> None:
         """Reread the lease state after a membership change; `lost` are the nodes outside the membership."""
         self._lost = tuple(lost)
-        self._again()
+        self._request_read()
 
     def want(self, wanted: bool, *, alone: bool = False) -> None:
         """Enable or disable leases; `alone` means that the cluster keeps running without quorum."""
         if (wanted, alone) != (self._wanted, self._alone):
             self._wanted, self._alone, self._told = wanted, alone, False
-            self._again()
+            self._request_read()
 
-    def fall_silent(self) -> None:
+    def block_virtual_ips(self) -> None:
         """Block this node's virtual IPs, because peers that consider it fenced do not wait for it to exit."""
         if self._cmap is not None and self._wanted and self._silencing is None:
-            self._silencing = self._tasks.start(self._tell_fenced(self._cmap))
+            self._silencing = self._tasks.start(self._set_fenced_flag(self._cmap))
 
     @staticmethod
-    async def _tell_fenced(cmap: CmapClient) -> None:
+    async def _set_fenced_flag(cmap: CmapClient) -> None:
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_CMAP_TIMEOUT):
                 await cmap.set(_FENCED, CmapType.U8, 1)
         except (*FAILURES, CorosyncError, CodecError) as error:
             log.warning(
@@ -70,16 +70,16 @@ class LeaseConnection:
                 error or "no answer in time",
             )
 
-    def _changed(self, change: Notify) -> None:
+    def _handle_cmap_change(self, change: Notify) -> None:
         """Reread the lease state after a cmap change.
 
         A node not yet known as lost is skipped, because the membership change follows within milliseconds.
         """
         name = change.name.decode()
         if not name.startswith(_SILENT) or integer(name.removeprefix(_SILENT)) in self._lost:
-            self._again()
+            self._request_read()
 
-    def _again(self) -> None:
+    def _request_read(self) -> None:
         self._stale = True
         if not self._reading:
             self._reading = True
@@ -91,8 +91,8 @@ class LeaseConnection:
         while self._stale:
             self._stale = False
             try:
-                async with asyncio.timeout(_PATIENCE):
-                    cmap = await self._connected()
+                async with asyncio.timeout(_CMAP_TIMEOUT):
+                    cmap = await self._ensure_connected()
                     state = str(await cmap.get(_STATE) or "")
                     if state and self._wanted is not None and not self._told:
                         self._told = True
@@ -115,11 +115,11 @@ class LeaseConnection:
         """Schedule a retry after a failed read, because no change notifications arrive while disconnected."""
         if self._next:
             self._next.cancel()
-        self._next = asyncio.get_running_loop().call_later(_PAUSE, self._again)
+        self._next = asyncio.get_running_loop().call_later(_RETRY_DELAY, self._request_read)
 
-    async def _connected(self) -> CmapClient:
+    async def _ensure_connected(self) -> CmapClient:
         if self._cmap is None:
-            cmap = CmapClient(self._settings, on_event=self._changed)
+            cmap = CmapClient(self._settings, on_event=self._handle_cmap_change)
             await cmap.connect()
             await cmap.track(_STATE, _CHANGES)
             await cmap.track(_SILENT, _CHANGES | TRACK_PREFIX)

@@ -24,7 +24,7 @@ _SERVICES = ("cib_ro", "cib_rw", "attrd", "stonith-ng", "crmd")
 # Seconds to wait for a restarting daemon, and for a reply (manually requested fencing can take long).
 _CONNECT, _ANSWER = 5.0, 3600.0
 # Maximum number of queued requests per client.
-_HELD = 500
+_MAX_QUEUED = 500
 
 log = logging.getLogger(__name__)
 
@@ -38,7 +38,7 @@ class _Session:
         self.service = service
         self.ident = ident
         self.ended = False  # either side has closed the session
-        self.requests: asyncio.Queue[etree._Element | None] = asyncio.Queue(_HELD)
+        self.requests: asyncio.Queue[etree._Element | None] = asyncio.Queue(_MAX_QUEUED)
         self._send = send
         self._client = PacemakerClient(settings, service, on_event=self._event, on_lost=self.end)
 
@@ -96,7 +96,7 @@ class RemoteRelay:
         if session is None:
             return
         if op == "request":
-            self._ask(session, notification)
+            self._enqueue(session, notification)
         elif op == "destroy":
             session.ended = True
             self._forget(session)
@@ -115,10 +115,10 @@ class RemoteRelay:
         session = self._sessions[ident] = _Session(self._settings, service, ident, self._send)
         self._tasks.start(session.run()).add_done_callback(lambda _done: self._sessions.pop(ident, None))
 
-    def _ask(self, session: _Session, notification: etree._Element) -> None:
+    def _enqueue(self, session: _Session, notification: etree._Element) -> None:
         content = content_of(notification)
         if content is not None:
-            speak_for(self._node, session.service, content)
+            add_node_identity(self._node, session.service, content)
         try:
             session.requests.put_nowait(notification)
         except asyncio.QueueFull:
@@ -132,7 +132,7 @@ class RemoteRelay:
         session.requests.put_nowait(None)
 
 
-def speak_for(node: str, service: str, message: etree._Element) -> None:
+def add_node_identity(node: str, service: str, message: etree._Element) -> None:
     """Add the remote node's name to a proxied request, because clients on that node do not know it.
 
     CIB requests use the ACLs of the user with the node's name, regardless of who runs the client.

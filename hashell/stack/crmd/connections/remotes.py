@@ -22,23 +22,23 @@ from hashell.model.values import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.connections.executor import give_order
+from hashell.stack.crmd.connections.executor import send_to_executor
 from hashell.stack.crmd.connections.relay import RemoteRelay
 from hashell.stack.crmd.connections.worker import Worker
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdError
 from hashell.stack.wire.lrmd.messages import command, read_result, registration
 from hashell.stack.wire.remote.credentials import read_credentials
-from hashell.stack.wire.remote.messages import PROXY, REPLY, REQUEST, kind_of, marked, number_of, to_remote
-from hashell.stack.wire.remote.stream import PORT, UNREACHED, RemoteStream, RemoteUnreachable
+from hashell.stack.wire.remote.messages import PROXY, REPLY, REQUEST, kind_of, number_of, to_remote, with_remote_header
+from hashell.stack.wire.remote.stream import CONNECT_ERRORS, PORT, RemoteStream, RemoteUnreachable
 
 log = logging.getLogger(__name__)
 
 # Reply timeout in seconds. A remote node acknowledges requests at once and reports results later.
-_ANSWER = 10.0
+_REPLY_TIMEOUT = 10.0
 
 
 @dataclass(frozen=True)
-class News:
+class RemoteCallbacks:
     """Callbacks for events on remote connections. The first argument is the node name or the request's token."""
 
     connected: Callable[[str, int, float, str], None]
@@ -58,7 +58,7 @@ class _Shared:
     """State shared by all remote connections; `numbers` generates their request ids."""
 
     settings: NodeSettings
-    news: News
+    news: RemoteCallbacks
     numbers: itertools.count[int] = field(default_factory=lambda: itertools.count(1))
     tasks: BackgroundTasks = field(default_factory=lambda: BackgroundTasks(vital=True))
 
@@ -94,7 +94,7 @@ class _Link(ExecutorCalls):
                     port,
                     credentials,
                     timeout=asked.seconds,
-                    on_message=self._message,
+                    on_message=self._handle_message,
                     on_closed=self._closed,
                 )
                 hello = registration(f"pacemaker-remote-{asked.address}:{port}")
@@ -145,7 +145,7 @@ class _Link(ExecutorCalls):
         """Send a request; returns its number."""
         number = next(self._shared.numbers)
         if self._stream is not None:
-            self._stream.send(marked(element, REQUEST, number))
+            self._stream.send(with_remote_header(element, REQUEST, number))
         return number
 
     async def request(self, element: etree._Element) -> etree._Element:
@@ -153,10 +153,10 @@ class _Link(ExecutorCalls):
         number = self.send(element)
         self._answers[number] = waiting
         try:
-            async with asyncio.timeout(_ANSWER):
+            async with asyncio.timeout(_REPLY_TIMEOUT):
                 return await waiting
         except TimeoutError:
-            self._closed(f"no answer to a request within {_ANSWER:g} s")
+            self._closed(f"no answer to a request within {_REPLY_TIMEOUT:g} s")
             raise
         finally:
             self._answers.pop(number, None)
@@ -167,7 +167,7 @@ class _Link(ExecutorCalls):
 
     # -- incoming messages -------------------------------------------------------------------------------------
 
-    def _message(self, element: etree._Element) -> None:
+    def _handle_message(self, element: etree._Element) -> None:
         op = element.get("lrmd_op")
         if kind_of(element) == REPLY:
             waiting = self._answers.get(number_of(element))
@@ -189,7 +189,7 @@ class _Link(ExecutorCalls):
 class RemoteConnections:
     """Performs the controller's effects that involve remote nodes."""
 
-    def __init__(self, settings: NodeSettings, news: News) -> None:
+    def __init__(self, settings: NodeSettings, news: RemoteCallbacks) -> None:
         self._shared = _Shared(settings, news)
         self._links: dict[str, _Link] = {}
 
@@ -206,21 +206,21 @@ class RemoteConnections:
         if link := self._links.get(effect.node):
             link.poke()
 
-    def look(self, effect: fx.LookForRemote) -> None:
+    def look(self, effect: fx.CheckRemotePort) -> None:
         self._shared.tasks.start(self._look(effect))
 
-    async def _look(self, effect: fx.LookForRemote) -> None:
+    async def _look(self, effect: fx.CheckRemotePort) -> None:
         """Check the remote node's TCP port without authenticating, which would displace its current connection."""
         try:
-            async with asyncio.timeout(_ANSWER):
+            async with asyncio.timeout(_REPLY_TIMEOUT):
                 _, writer = await asyncio.open_connection(effect.address, self._shared.port(effect.port))
             writer.close()
             listens = True
-        except UNREACHED:
+        except CONNECT_ERRORS:
             listens = False
         self._shared.news.listens(effect.node, effect.number, listens)
 
-    def tell_watchdog_timeout(self, effect: fx.TellWatchdogTimeout) -> None:
+    def send_watchdog_timeout(self, effect: fx.SendWatchdogTimeout) -> None:
         if link := self._links.get(effect.node):
             own = milliseconds(self._shared.environment.get("SBD_WATCHDOG_TIMEOUT")) or 0
             timeout = f"{2 * own}ms" if effect.timeout.startswith("-") else effect.timeout
@@ -234,7 +234,7 @@ class RemoteConnections:
         """Queue a request for a remote executor. It is dropped without a connection, which the core tracks itself."""
         if link := self._links.get(effect.node):
             news = self._shared.news
-            link.worker.put(lambda: give_order(link, effect.order, news.order_refused, news.order_cancelled))
+            link.worker.put(lambda: send_to_executor(link, effect.order, news.order_refused, news.order_cancelled))
 
     async def close(self) -> None:
         for link in self._links.values():

@@ -56,13 +56,15 @@ class SchedulerConnection:
         self._awaited.append(reference)
         try:
             if self._ipc is None or not self._ipc.connected:
-                self._ipc = PacemakerClient(self._settings, "pengine", on_event=self._event, on_lost=self._lost)
+                self._ipc = PacemakerClient(
+                    self._settings, "pengine", on_event=self._event, on_lost=self._fail_pending_requests
+                )
                 await self._ipc.connect(self._patience)
             self._ipc.send(message)
         except FAILURES as error:
             log.warning("cannot send a request to the scheduler: %s", error)
             ipc = self._ipc
-            self._lost()
+            self._fail_pending_requests()
             if ipc is not None:
                 await ipc.close()
 
@@ -74,7 +76,7 @@ class SchedulerConnection:
         graph = element.find("crm_xml/transition_graph")
         self._on_reply(reference, graph, element.get("crm-tgraph-in", ""))
 
-    def _lost(self) -> None:
+    def _fail_pending_requests(self) -> None:
         self._ipc = None
         while self._awaited:
             self._on_reply(self._awaited.pop(0), None, "")

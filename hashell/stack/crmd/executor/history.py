@@ -14,7 +14,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
-from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark
+from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark_in_progress
 from hashell.model.query.agents import read_agent
 from hashell.ra.agent import AgentId
 
@@ -166,11 +166,11 @@ class ExecutorState:
     def _has_result(self, rsc_id: str) -> bool:
         return rsc_id in self.resources and self.resources[rsc_id].last is not None
 
-    def unprobed(self, but: Collection[str] = ()) -> bool:
+    def has_unprobed(self, but: Collection[str] = ()) -> bool:
         """Return whether a previous controller left resources, except those in `but`, whose state is unknown."""
         return any(not (self._has_result(id) or id in self.inherited or id in but) for id in self.registered)
 
-    def untouched(self) -> list[str]:
+    def list_unhandled_inherited(self) -> list[str]:
         """Return the resources that a previous controller left running and that have no result since."""
         return [id for id in self.inherited if not self._has_result(id)]
 
@@ -202,9 +202,9 @@ class ExecutorState:
             if resource.last or resource.failed or resource.recurring:
                 resources.append(resource.history(node))
                 if going:
-                    mark(resources[-1], going)
+                    mark_in_progress(resources[-1], going)
         told = {element.get("id"): element for element in resources}
-        for rsc_id in self.untouched():
+        for rsc_id in self.list_unhandled_inherited():
             if rsc_id not in told:
                 resources.append(copy_tree(self.inherited[rsc_id]))
             elif told[rsc_id].find(f"*[@id='{rsc_id}_last_0']") is None:

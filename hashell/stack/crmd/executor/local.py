@@ -15,14 +15,14 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
-from hashell.model.operation.history import NO_UUID, by_standing_order
+from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.ra.address.guard import SILENCED
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
 from hashell.stack.crmd.executor.join_results import JoinResults
-from hashell.stack.crmd.executor.operations import NOT_YET, Asker, NodeExecutor, requested
+from hashell.stack.crmd.executor.operations import NOT_YET, NodeExecutor, Requester, parse_operation_request
 from hashell.stack.crmd.executor.start_guard import StartGuard
 
 # Transition key of operations that belong to no transition.
@@ -40,7 +40,7 @@ class LocalExecutor(NodeExecutor):
         self._connect = connect
         self._told_pending: set[str] = set()  # transition keys of the starts in progress at the last join
         self._taken_over: dict[int, str] = {}  # the DC's keys for running starts that it ordered afterwards
-        self._behind_stop: dict[str, list[tuple[Operation, Asker]]] = {}  #: monitors, by resource
+        self._behind_stop: dict[str, list[tuple[Operation, Requester]]] = {}  #: monitors, by resource
 
     def confirm(self) -> None:
         """Reset the per-join state as this node sends its history to the DC."""
@@ -60,17 +60,17 @@ class LocalExecutor(NodeExecutor):
         else:
             super().order(effect, agent)
 
-    def begin_by_standing_order(self, request: etree._Element) -> bool:
+    def start_from_failover_plan(self, request: etree._Element) -> bool:
         """Start a resource from a failover plan; return False if it is already active or busy."""
         target = next(request.iterchildren("primitive"))
-        op = requested(request, target)
+        op = parse_operation_request(request, target)
         known = self.state.resources.get(op.resource)
         if self.state.operations_of(op.resource) or (known is not None and known.active):
             return False
         self._begin(target, op, None)
         return True
 
-    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+    def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
         """Execute an operation, except for an outdated start or a recurring monitor of a stopping resource.
 
         A DC that received the history during a stop considers the resource running and orders its monitor, which would
@@ -91,7 +91,7 @@ class LocalExecutor(NodeExecutor):
         if resource is None:
             return False
         under_way = list(self.state.operations_of(op.resource))
-        if under_way and not under_way[-1][1].removed and _same_start(under_way[-1][1], op):
+        if under_way and not under_way[-1][1].removed and _is_same_start(under_way[-1][1], op):
             self.ctx.log("info", f"{op.key} is already in progress; its result will be reported to the DC")
             self._taken_over[under_way[-1][0]] = op.transition_key
             return True
@@ -99,9 +99,9 @@ class LocalExecutor(NodeExecutor):
         fresh = not under_way and not resource.recurring
 
         def is_done(begun: Operation) -> bool:
-            unheard = _of_two_controllers(begun, op) or begun.transition_key in self._told_pending
-            unknown = by_standing_order(begun) or (fresh and not begun.failed and unheard)
-            return unknown and _same_start(begun, op)
+            unheard = _are_from_different_dcs(begun, op) or begun.transition_key in self._told_pending
+            unknown = is_from_failover_plan(begun) or (fresh and not begun.failed and unheard)
+            return unknown and _is_same_start(begun, op)
 
         for done, _ in self._awaited.get(resource.agent, []):
             if is_done(done):
@@ -130,7 +130,7 @@ class LocalExecutor(NodeExecutor):
         self.state.running[token] = op
         self.order(ExecuteOperation(token, op), resource.agent)
 
-    def stop_watching(self, id: str) -> None:
+    def stop_monitoring(self, id: str) -> None:
         """Cancel the monitors of a resource about to be stopped, and discard any failure caused by lease expiry.
 
         Its `on-fail` action would affect the instance that now runs elsewhere.
@@ -146,7 +146,7 @@ class LocalExecutor(NodeExecutor):
         operations = (*self.state.running.values(), *unrecorded)
         return any((op.resource, op.action, op.transition_key) == (id, "stop", _OWN_KEY) for op in operations)
 
-    def call_failed(self, resource: Resource, reason: str, call_id: int = 0) -> None:
+    def mark_failed(self, resource: Resource, reason: str, call_id: int = 0) -> None:
         """Record an asynchronous failure, so that the cluster recovers the resource whatever its agent reports."""
         now = int(self.ctx.epoch)
         result = OperationResult(1, ExecStatus.DONE, reason, run_time=now, change_time=now)
@@ -176,7 +176,7 @@ class LocalExecutor(NodeExecutor):
 
     def _finish(self, token: int, done: Operation) -> None:
         resource = self.state.resources.get(done.resource)
-        if resource is not None and by_standing_order(done) and not done.removed:
+        if resource is not None and is_from_failover_plan(done) and not done.removed:
             resource.remember(done)  # immediately, because a join may need the history
         done.transition_key = self._taken_over.pop(token, done.transition_key)
         super()._finish(token, done)
@@ -184,12 +184,12 @@ class LocalExecutor(NodeExecutor):
             self._refuse(op, asker)
 
 
-def _of_two_controllers(one: Operation, other: Operation) -> bool:
+def _are_from_different_dcs(one: Operation, other: Operation) -> bool:
     first, second = (TransitionKey.parse(op.transition_key) for op in (one, other))
     return first is not None and second is not None and first.uuid != second.uuid
 
 
-def _same_start(begun: Operation, ordered: Operation) -> bool:
+def _is_same_start(begun: Operation, ordered: Operation) -> bool:
     """Return whether `begun` is a start with the same parameters as the requested one."""
     digests = [operation_digest(op.parameters, recurring=False) for op in (begun, ordered)]
     return begun.action == "start" and digests[0] == digests[1]

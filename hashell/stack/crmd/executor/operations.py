@@ -11,15 +11,22 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
+from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.alerts import RESOURCE, AlertEvent
 from hashell.model.commandcodes import ExitCode
 from hashell.model.document import CallOption
 from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, evidence
-from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, by_standing_order, node_history, record
+from hashell.model.operation.history import (
+    NO_UUID,
+    NOT_RECORDED,
+    AgentTraits,
+    is_from_failover_plan,
+    node_history,
+    record,
+)
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.values import integer, is_true
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.ra.agent import AgentId
 from hashell.ra.redaction import extract_evidence
 from hashell.stack.crmd.context import Context
@@ -33,7 +40,7 @@ from hashell.stack.crmd.effects import (
 )
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
 from hashell.stack.crmd.fsa import State
-from hashell.stack.effects import FetchMetadata, TellAlerts
+from hashell.stack.effects import FetchMetadata, SendAlert
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
 # Origin of a result that is sent directly instead of being recorded.
@@ -45,7 +52,7 @@ _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
 
 @dataclass(frozen=True, slots=True)
-class Asker:
+class Requester:
     """The node and subsystem that requested an operation, and that receive its result if it is not recorded."""
 
     host: str
@@ -62,12 +69,12 @@ class NodeExecutor:
         self.ctx = context
         self.node, self.node_id = node, node_id
         self.state = ExecutorState()
-        self._askers: dict[int, Asker] = {}
-        self._cancels: dict[int, tuple[Operation, Asker]] = {}
+        self._askers: dict[int, Requester] = {}
+        self._cancels: dict[int, tuple[Operation, Requester]] = {}
         self._second_looks: dict[int, etree._Element] = {}  # configured primitive for probes using an old agent
-        self._awaited: dict[AgentId, list[tuple[Operation, Asker | None]]] = {}
+        self._awaited: dict[AgentId, list[tuple[Operation, Requester | None]]] = {}
         self._traits: dict[AgentId, AgentTraits] = {CONNECTION: _CONNECTION_TRAITS}
-        self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Asker]]] = {}  # awaiting metadata
+        self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Requester]]] = {}  # awaiting metadata
 
     def invoke(self, message: etree._Element) -> None:
         """Carry out a request of the transition engine or of a client (`rsc_op` payload)."""
@@ -77,8 +84,8 @@ class NodeExecutor:
         if request is None or target is None or not target.get("id"):
             self.ctx.log("error", f"ignored {task} from {message.get('src')}: the request names no resource")
             return
-        asker = Asker(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
-        op = requested(request, target)
+        asker = Requester(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
+        op = parse_operation_request(request, target)
         if task == "lrm_delete" or op.action in ("delete", "lrm_delete"):
             self._delete(request, op, asker)
         elif task == "lrm_fail":
@@ -95,13 +102,15 @@ class NodeExecutor:
         request = payload(message)
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         if request is not None and target is not None:
-            op = requested(request, target)
+            op = parse_operation_request(request, target)
             op.action, op.call_id = "delete", 0
             op.result = OperationResult(ExitCode.INSUFFICIENT_PRIV, ExecStatus.ERROR)
-            self.ack(op, Asker(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd")))
+            self.ack(op, Requester(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd")))
 
-    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
-        barred = self.ctx.state not in _WORKING_STATES or self._too_late(op) or self._of_another_dc(asker)
+    def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
+        barred = (
+            self.ctx.state not in _WORKING_STATES or self._is_barred_by_shutdown(op) or self._is_from_other_dc(asker)
+        )
         if op.action != "stop" and barred:
             self._refuse(op, asker)
         elif op.action == "reload-agent":
@@ -109,7 +118,7 @@ class NodeExecutor:
         elif not (op.action == "start" and self._take_over(op)):
             self._begin(target, op, asker)
 
-    def _reload(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+    def _reload(self, target: etree._Element, op: Operation, asker: Requester) -> None:
         """Run `reload-agent`, or `reload` if the metadata shows an OCF 1.0 agent."""
         agent = agent_of(target)
         if agent in self._traits or is_fence_agent(agent.klass):
@@ -127,14 +136,14 @@ class NodeExecutor:
         """Send a request to the executor responsible for resources of `agent`."""
         self.ctx.emit(effect)
 
-    def _begin(self, target: etree._Element, op: Operation, asker: Asker | None) -> None:
+    def _begin(self, target: etree._Element, op: Operation, asker: Requester | None) -> None:
         resource = self._register(target, op)
         if op.action in ("stop", "demote") and resource.parameters is not None:
-            op.parameters = _as_it_runs(resource.parameters, op.parameters)
+            op.parameters = _merge_running_parameters(resource.parameters, op.parameters)
         if op.interval_ms == 0 and op.action not in ("monitor", "notify"):
             self._cancel_recurring(resource)
         # No transition tracks a start from a failover plan, so the DC only sees its pending entry.
-        wanted = by_standing_order(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
+        wanted = is_from_failover_plan(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
         if op.action not in NOT_RECORDED and wanted:
             now = int(self.ctx.epoch)
             pending = replace(op, result=replace(PENDING, run_time=now, change_time=now))
@@ -161,29 +170,29 @@ class NodeExecutor:
             self._awaited.setdefault(agent, [])
             self.ctx.emit(FetchMetadata(agent))
 
-    def _refuse(self, op: Operation, asker: Asker, reason: str = "") -> None:
-        too_late = self._too_late(op)
+    def _refuse(self, op: Operation, asker: Requester, reason: str = "") -> None:
+        too_late = self._is_barred_by_shutdown(op)
         why = f"as {reason}" if reason else f"in {self.ctx.state}{', shutting down' if too_late else ''}"
         self.ctx.log("notice", f"refused {op.key} {why}")
         op.result = OperationResult(1, ExecStatus.INVALID, reason)
         self.ack(op, asker)
-        if too_late and not self.state.unprobed():
+        if too_late and not self.state.has_unprobed():
             # The DC missed our shutdown request, or it never reached the CIB.
             self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
 
-    def _of_another_dc(self, asker: Asker) -> bool:
+    def _is_from_other_dc(self, asker: Requester) -> bool:
         """Return whether a transition action comes from a node other than our DC, such as a deposed one."""
         known = self.ctx.dc is not None and asker.host.lower() != self.ctx.dc.lower()
         return asker.system == "tengine" and known
 
-    def _too_late(self, op: Operation) -> bool:
+    def _is_barred_by_shutdown(self, op: Operation) -> bool:
         """Return whether an operation must be refused because this node is shutting down.
 
         That applies to starts. While a resource that the previous controller was stopping is reported as running, it
         also applies to that resource's monitors and to promotions. The DC would endlessly repeat other refused
         monitors.
         """
-        going = self.state.going.intersection(self.state.untouched())
+        going = self.state.going.intersection(self.state.list_unhandled_inherited())
         builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
         return self.ctx.shutting_down and (op.action == "start" or builds)
 
@@ -205,7 +214,7 @@ class NodeExecutor:
                 self.order(cancel, resource.agent)
         resource.recurring.clear()
 
-    def _cancel(self, agent: AgentId, op: Operation, asker: Asker) -> None:
+    def _cancel(self, agent: AgentId, op: Operation, asker: Requester) -> None:
         """Stop a recurring operation that the scheduler no longer wants."""
         task, interval = op.parameters.get("CRM_meta_operation", ""), op.interval_ms
         token = self.ctx.next_token()
@@ -228,7 +237,7 @@ class NodeExecutor:
         resource = self.state.resources.get(op.resource)
         if resource:
             resource.recurring.pop(key, None)
-        path = f"{self._resource_path(op.resource)}/lrm_rsc_op[@id={literal(key)}]"
+        path = f"{self._resource_path(op.resource)}/lrm_rsc_op[@id={xpath_literal(key)}]"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
         op.result = OperationResult(0, ExecStatus.DONE)
         self.ack(op, asker)
@@ -258,16 +267,16 @@ class NodeExecutor:
         is_probe = done.action == "monitor" and done.interval_ms == 0
         target = self._second_looks.pop(token, None)
         if target is not None and done.result.rc == OcfCode.NOT_RUNNING and not asked.removed:
-            self._look_again(token, target)
+            self._reprobe_with_new_agent(token, target)
             return
         if is_probe and done.result.rc == OcfCode.NOT_RUNNING:
             # A fence device that is not started is reported as an error by the executor; a probe expects just that.
             done.result = replace(done.result, status=ExecStatus.DONE)
         if done.failed or not is_probe:
-            self.ctx.emit(TellAlerts(_alert_event(done, self.node)))
+            self.ctx.emit(SendAlert(_alert_event(done, self.node)))
         self._finish(token, done)
 
-    def _look_again(self, token: int, target: etree._Element) -> None:
+    def _reprobe_with_new_agent(self, token: int, target: etree._Element) -> None:
         """Repeat a probe with the newly configured agent, whose service the old agent could not detect."""
         op, asker = self.state.running.pop(token), self._askers.pop(token, None)
         self.state.forget(op.resource)
@@ -294,7 +303,7 @@ class NodeExecutor:
             return
         self._report(done, asker)
 
-    def _report(self, done: Operation, asker: Asker | None) -> None:
+    def _report(self, done: Operation, asker: Requester | None) -> None:
         resource = self.state.resources.get(done.resource)
         result = done.result
         found = done.action == "monitor" and done.interval_ms == 0 and result.rc in (0, 7, 8)
@@ -342,7 +351,7 @@ class NodeExecutor:
         update = node_history(self.node_id, self.node, origin, element)
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
-    def ack(self, op: Operation, asker: Asker) -> None:
+    def ack(self, op: Operation, asker: Requester) -> None:
         """Send a result directly to the requester, bypassing the CIB (section 3.7)."""
         origin = DIRECT
         resource = etree.Element("lrm_resource", id=op.resource)
@@ -363,7 +372,7 @@ class NodeExecutor:
         else:
             self.ctx.deliver(message, asker.host)
 
-    def _delete(self, request: etree._Element, op: Operation, asker: Asker) -> None:
+    def _delete(self, request: etree._Element, op: Operation, asker: Requester) -> None:
         node = request.get("on_node") or self.node
         if request.get("mode") != "cib" and node.lower() == self.node.lower():
             if known := self.state.resources.get(op.resource):
@@ -371,9 +380,11 @@ class NodeExecutor:
             self.state.forget(op.resource)
         path = self._resource_path(op.resource, node)
         op.action, op.call_id, op.result = "delete", 0, OperationResult(0, ExecStatus.DONE)
-        self.ctx.cib("cib_delete", path, None, CallOption.XPATH, lambda rc, _output: self._deleted(rc, op, asker))
+        self.ctx.cib(
+            "cib_delete", path, None, CallOption.XPATH, lambda rc, _output: self._finish_deletion(rc, op, asker)
+        )
 
-    def _deleted(self, rc: int, op: Operation, asker: Asker) -> None:
+    def _finish_deletion(self, rc: int, op: Operation, asker: Requester) -> None:
         if rc:
             op.result = OperationResult(1, ExecStatus.ERROR)
             self.ctx.log("error", f"history of {op.resource} could not be removed: CIB error {rc}")
@@ -389,7 +400,7 @@ class NodeExecutor:
         etree.SubElement(crm_config, "cluster_property_set", id="cib-bootstrap-options").append(pair)
         self.ctx.cib("cib_modify", "crm_config", crm_config, CallOption.CAN_CREATE)
 
-    def _fail(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+    def _fail(self, target: etree._Element, op: Operation, asker: Requester) -> None:
         resource = self._register(target, op)
         key = TransitionKey.parse(op.transition_key)
         op.action, op.interval_ms = "asyncmon", 0
@@ -427,9 +438,9 @@ class NodeExecutor:
         parameters, node, name = parameters_of(request), request.get("on_node") or self.node, _history_id(target)
         task, interval = parameters.get("CRM_meta_operation", ""), integer(parameters.get("CRM_meta_interval"))
         self.ctx.emit(AttrdClearFailures(node, name, task, interval, remote=self.ctx.remote(node) is not None))
-        record_is = f"@id={literal(f'{name}_last_failure_0')}"
+        record_is = f"@id={xpath_literal(f'{name}_last_failure_0')}"
         if task:
-            record_is += f" and @operation={literal(task)} and @interval='{interval}'"
+            record_is += f" and @operation={xpath_literal(task)} and @interval='{interval}'"
         self.ctx.cib("cib_delete", f"{self._resource_path(name, node)}/lrm_rsc_op[{record_is}]", None, CallOption.XPATH)
         known = self.state.resources.get(name)
         if known and known.failed and (not task or known.failed.key == f"{name}_{task}_{interval}"):
@@ -437,12 +448,12 @@ class NodeExecutor:
 
     def delete_history(self, node: str) -> None:
         """Remove a node's operation history from the CIB."""
-        path = f"//node_state[@uname={literal(node)}]/lrm"
+        path = f"//node_state[@uname={xpath_literal(node)}]/lrm"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def _resource_path(self, resource: str, node: str = "") -> str:
-        state = f"//node_state[@uname={literal(node or self.node)}]"
-        return f"{state}/lrm/lrm_resources/lrm_resource[@id={literal(resource)}]"
+        state = f"//node_state[@uname={xpath_literal(node or self.node)}]"
+        return f"{state}/lrm/lrm_resources/lrm_resource[@id={xpath_literal(resource)}]"
 
 
 def _alert_event(done: Operation, node: str) -> AlertEvent:
@@ -453,7 +464,7 @@ def _alert_event(done: Operation, node: str) -> AlertEvent:
         "rsc": done.resource,
         "task": done.action,
         "interval": str(done.interval_ms),
-        "desc": outcome_words(result.rc, result.status),
+        "desc": describe_agent_result(result.rc, result.status),
         "status": str(int(result.status)),
         "rc": str(int(result.rc)),
         "target_rc": str(done.target_rc),
@@ -462,7 +473,7 @@ def _alert_event(done: Operation, node: str) -> AlertEvent:
     return AlertEvent(RESOURCE, told)
 
 
-def requested(request: etree._Element, target: etree._Element) -> Operation:
+def parse_operation_request(request: etree._Element, target: etree._Element) -> Operation:
     """Parse a `rsc_op` request into an operation on its resource `target`."""
     parameters = parameters_of(request)
     return Operation(
@@ -486,7 +497,7 @@ def parameters_of(request: etree._Element) -> dict[str, str]:
     return found
 
 
-def _as_it_runs(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[str, str]:
+def _merge_running_parameters(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[str, str]:
     """Return the parameters for a stop or demote: those of the running resource, with the request's meta-attributes.
 
     The configured parameters may have changed or been deleted since the start.

@@ -12,18 +12,18 @@ from dataclasses import dataclass
 from hashell.model.operation import Operation, TransitionKey
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import ExecutorState
-from hashell.stack.crmd.executor.operations import Asker
+from hashell.stack.crmd.executor.operations import Requester
 from hashell.stack.crmd.membership.peers import THEIRS
 from hashell.stack.effects import SetTimer
 
 REFUSAL_TIMER = "refusal"
 _PAUSE = 1.0  #: seconds
 # Seconds after the last stop during which an outdated start request may still arrive.
-_ON_ITS_WAY = 10.0
+_STALE_START_WINDOW = 10.0
 
 
 @dataclass(slots=True)
-class _End:
+class _StoppedChain:
     """A resource chain that has stopped, possibly without the DC's knowledge."""
 
     stopped: set[str]
@@ -35,15 +35,17 @@ class _End:
 class StartGuard:
     """Refuses outdated starts through `refuse(op, asker)`, which makes the DC retry."""
 
-    def __init__(self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Asker], None]) -> None:
+    def __init__(
+        self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Requester], None]
+    ) -> None:
         self.ctx = context
         self.chains: Mapping[str, str] = {}  # the virtual IP of each resource's chain
         self.grounds: Mapping[str, Collection[str]] = {}  # each resource's prerequisites on the same node
         self._executor = executor
         self._refuse = refuse
         self._going: dict[str, set[str]] = {}  # stopping or stopped resources, by their chain's virtual IP
-        self._ended: dict[str, _End] = {}
-        self._held: list[tuple[Operation, Asker]] = []
+        self._ended: dict[str, _StoppedChain] = {}
+        self._held: list[tuple[Operation, Requester]] = []
 
     def follow(self, waiting: Iterable[str]) -> None:
         """Update the chains being stopped from the resources that still await their stop."""
@@ -52,14 +54,16 @@ class StartGuard:
             if address := self.chains.get(id):
                 going.setdefault(address, self._going.get(address, set())).add(id)
         for address in self._going.keys() - going.keys():
-            self._ended[address] = _End(self._going[address], max(self.ctx.pending_cib, default=0), self.ctx.now)
+            self._ended[address] = _StoppedChain(
+                self._going[address], max(self.ctx.pending_cib, default=0), self.ctx.now
+            )
         self._going = going
 
     def joined(self) -> None:
         """Forget the stopped chains, because the join reports them to the DC."""
         self._ended.clear()
 
-    def take(self, start: Operation, asker: Asker) -> bool:
+    def take(self, start: Operation, asker: Requester) -> bool:
         """Refuse a start, now or soon; False if it may be carried out."""
         address = self.chains.get(start.resource, "")
         if address not in self._going and not self._may_be_old(address, start):
@@ -92,4 +96,4 @@ class StartGuard:
             end.at = self.ctx.now
             return True
         end.doubted = end.doubted or (key.transition, key.uuid)
-        return end.doubted == (key.transition, key.uuid) and self.ctx.now - end.at < _ON_ITS_WAY
+        return end.doubted == (key.transition, key.uuid) and self.ctx.now - end.at < _STALE_START_WINDOW

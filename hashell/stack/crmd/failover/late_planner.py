@@ -11,13 +11,20 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.document import taken_out
+from hashell.model.document import move_to_new_document
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.planner import TASK
-from hashell.stack.crmd.failover.plans import Basis, Plan, StandingOrders, orders_of
+from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts
 from hashell.stack.crmd.failover.runner import FailoverRunner
-from hashell.stack.crmd.failover.scheduler_input import MOST, after_loss, alone, histories, unsteady, worth_asking
+from hashell.stack.crmd.failover.scheduler_input import (
+    MAX_HISTORIES,
+    count_histories,
+    find_exclusive_resources,
+    find_unsafe_starts,
+    is_worth_planning,
+    simulate_node_loss,
+)
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
@@ -25,14 +32,14 @@ from hashell.stack.effects import SetTimer
 
 BELATED_TIMER = "belated"
 # Seconds to let the transition finish first, as most do. Our scheduler run would delay the next transition.
-_PATIENCE = 0.05
+_PLANNING_DELAY = 0.05
 # Seconds before retrying a busy scheduler.
-_AGAIN = 0.5
+_RETRY_DELAY = 0.5
 _ASKER = "belated"
 
 
 @dataclass(frozen=True, slots=True)
-class _Question:
+class _PlanRequest:
     reference: str
     lost: int
     basis: Basis
@@ -47,15 +54,15 @@ class LatePlanner:
         self.ctx = context
         self.te = te
         self.standing = standing
-        self._asked: _Question | None = None
+        self._asked: _PlanRequest | None = None
 
     def look(self) -> None:
         """Discard any pending plan request and schedule a new one, after a membership or configuration update."""
         self._asked = None
-        if self._lost() is not None:
-            self.ctx.emit(SetTimer(BELATED_TIMER, _PATIENCE))
+        if self._find_lost_node() is not None:
+            self.ctx.emit(SetTimer(BELATED_TIMER, _PLANNING_DELAY))
 
-    def _lost(self) -> int | None:
+    def _find_lost_node(self) -> int | None:
         """Return the id of a lost node whose recovery waits only for the current transition, or None."""
         waits = self.ctx.state is State.TE and not self.te.graph.complete
         lost = self.standing.unserved
@@ -64,22 +71,22 @@ class LatePlanner:
 
     def due(self) -> None:
         """Start planning if the transition is still running when the timer expires."""
-        if self._lost() is not None:
+        if self._find_lost_node() is not None:
             self.ctx.cib("cib_query", None, None, 0, self._read)
 
     def _read(self, rc: int, root: etree._Element | None) -> None:
-        lost = self._lost()
-        if rc or root is None or lost is None or histories(root) > MOST:
+        lost = self._find_lost_node()
+        if rc or root is None or lost is None or count_histories(root) > MAX_HISTORIES:
             return
         self.ctx.questions.learn(root)
-        cib = taken_out(root)
-        running = alone(cib).get(lost, frozenset())
-        question = after_loss(cib, lost, self.ctx.node_id)
+        cib = move_to_new_document(root)
+        running = find_exclusive_resources(cib).get(lost, frozenset())
+        question = simulate_node_loss(cib, lost, self.ctx.node_id)
         self.ctx.questions.ease(question, {lost})
-        if running and worth_asking(question):
+        if running and is_worth_planning(question):
             reference = self.ctx.reference("pe_calc", _ASKER)
-            barred = unsteady(cib, self.te.graph.pending()) | self.standing.expected.barred()
-            self._asked = _Question(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
+            barred = find_unsafe_starts(cib, self.te.graph.pending()) | self.standing.expected.barred()
+            self._asked = _PlanRequest(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
@@ -88,8 +95,12 @@ class LatePlanner:
         if asked is None or reference != asked.reference:
             return reference.startswith(f"pe_calc-{_ASKER}-")
         self._asked = None
-        if element is None or self._lost() != asked.lost or Basis.of(self.ctx.peers, reference) != asked.basis:
-            self.ctx.emit(SetTimer(BELATED_TIMER, _AGAIN))
+        if (
+            element is None
+            or self._find_lost_node() != asked.lost
+            or Basis.of(self.ctx.peers, reference) != asked.basis
+        ):
+            self.ctx.emit(SetTimer(BELATED_TIMER, _RETRY_DELAY))
             return True
         try:
             graph = unpack(element)
@@ -97,9 +108,11 @@ class LatePlanner:
             self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
             return True
         busy = {action.resource_id for action in self.te.graph.pending()}
-        if orders := orders_of(graph, asked.running - busy, asked.barred):
+        if orders := extract_planned_starts(graph, asked.running - busy, asked.barred):
             losses = {asked.lost: Plan(orders)}
-            sent = StandingOrders(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
-            self.standing.count_on(StandingOrders.read(sent))  # the scheduler may run before the broadcast returns
+            sent = FailoverPlans(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
+            self.standing.presume_started(
+                FailoverPlans.read(sent)
+            )  # the scheduler may run before the broadcast returns
             self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
         return True

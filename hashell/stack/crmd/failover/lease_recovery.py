@@ -20,10 +20,10 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
-from hashell.model.coverage import covered
+from hashell.model.coverage import find_covered
 from hashell.model.coverage.agents import NAMESPACE, Trait, trait_of
 from hashell.model.coverage.sequence import Sequences, in_start_order
-from hashell.model.coverage.takeover import taken_from
+from hashell.model.coverage.takeover import find_failed_over
 from hashell.model.dates import from_epoch
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
@@ -38,10 +38,10 @@ from hashell.stack.effects import SetTimer
 
 TIMER = "lease_recovery"
 # Seconds within which the membership daemon knows whether a returning node was excluded.
-_DOUBT = 0.5
+_LEASE_STATE_WAIT = 0.5
 # States of this node's lease, if leases are enabled.
 HELD, MUTED = "held", "muted"
-_SILENT = "traffic blocked since the node was excluded from the membership"
+_BLOCKED_REASON = "traffic blocked since the node was excluded from the membership"
 
 
 class LeaseRecovery:
@@ -67,17 +67,17 @@ class LeaseRecovery:
         self._met: set[str] = set()  # resources whose local state is known
         self._found: dict[str, Operation] = {}  # probe results withheld until the resource has stopped
 
-    def returned(self) -> None:
+    def await_lease_state(self) -> None:
         """Delay the join until the lease state is known, after this node rejoined a majority of the cluster."""
         self._mute = False
         if self.ctx.leases and self.lrm.state.begun():
             self._doubt = True
-            self.ctx.emit(SetTimer(TIMER, _DOUBT))
+            self.ctx.emit(SetTimer(TIMER, _LEASE_STATE_WAIT))
 
-    def no_doubt(self) -> None:
+    def end_lease_wait(self) -> None:
         """Resume the join, because no lease expiry was reported in time."""
         self._doubt = False
-        self._go_on()
+        self._continue_join()
 
     def told(self, mute: bool) -> None:
         """Start recovery when this node's traffic is first reported as blocked. Later starts are not affected."""
@@ -91,12 +91,12 @@ class LeaseRecovery:
         self._doubt = False
         if not self._reading:
             self._early, self._reading = self._answer is None, True
-            self.ctx.cib("cib_query", None, None, 0, self._chosen)
+            self.ctx.cib("cib_query", None, None, 0, self._plan_stops)
 
     def answered(self, answer: etree._Element) -> None:
         """Store the DC's latest join reply, and confirm it once no resources remain to be stopped."""
         self._answer = answer
-        self._go_on()
+        self._continue_join()
 
     def advance(self) -> None:
         """Continue with the next resource if the current stop has finished.
@@ -105,7 +105,7 @@ class LeaseRecovery:
         """
         if self._waiting and not self.lrm.puts_down(self._waiting[0]):
             self._waiting.pop(0)
-            self._next()
+            self._stop_next()
 
     def result(self, done: Operation) -> None:
         """Forward an operation result, intercepting probes that find a resource left from before the lease expired.
@@ -121,17 +121,17 @@ class LeaseRecovery:
                 if done.resource in self._taken:
                     self.ctx.log("notice", f"stopping {done.resource}: it was started before the fencing lease expired")
                     self._found[done.resource] = done
-                    self._put_down(resource, self.lrm.state.running[token])
+                    self._stop_resource(resource, self.lrm.state.running[token])
                     return
                 if _is_address(resource.agent, self.lrm.state.running[token].parameters):
-                    done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=_SILENT)
+                    done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=_BLOCKED_REASON)
         self.lrm.result(done)
         if done.action == "stop" and (probe := self._found.pop(done.resource, None)) is not None:
             if not done.failed:
                 probe.result = replace(probe.result, rc=OcfCode.NOT_RUNNING)
             self.lrm.result(probe)
 
-    def _chosen(self, rc: int, cib: etree._Element | None) -> None:
+    def _plan_stops(self, rc: int, cib: etree._Element | None) -> None:
         self._reading = False
         active, begun = set(self.lrm.state.active()), set(self.lrm.state.begun())
         taken = self._read(cib)
@@ -139,19 +139,19 @@ class LeaseRecovery:
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
         for id in mute:
-            self.lrm.stop_watching(id)
+            self.lrm.stop_monitoring(id)
         # A stop from an earlier recovery may still be running. It stays first, so that it is not repeated.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
         for resource in self.lrm.state.resources.values():
             if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
-                self.lrm.call_failed(resource, _SILENT)
+                self.lrm.mark_failed(resource, _BLOCKED_REASON)
         if rc:
             self.ctx.log("error", f"cannot read the lease-covered resources (CIB error {rc}); not stopping any")
         if self._waiting:
             self.ctx.log("notice", f"fencing lease expired: stopping {', '.join(self._waiting)}")
-        self._next()
+        self._stop_next()
 
-    def _chosen_again(self, _rc: int, cib: etree._Element | None) -> None:
+    def _plan_more_stops(self, _rc: int, cib: etree._Element | None) -> None:
         """Also stop the resources that became lease-covered during this node's absence, per the synchronized CIB."""
         self._reading = False
         if self._clearing:
@@ -161,8 +161,8 @@ class LeaseRecovery:
                 self.ctx.log("notice", f"stopping {', '.join(mute)}: taken over while this node was away")
                 self._waiting += mute
                 for id in mute:
-                    self.lrm.stop_watching(id)
-        self._next()
+                    self.lrm.stop_monitoring(id)
+        self._stop_next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:
         """Return the resources that may have failed over, in start order, and record their chains and stop timeouts.
@@ -171,22 +171,22 @@ class LeaseRecovery:
         """
         if cib is None:
             return []
-        chains, sequences = covered(cib), Sequences.of(cib)
+        chains, sequences = find_covered(cib), Sequences.of(cib)
         self.lrm.start_guard.chains, self.lrm.start_guard.grounds = chains, sequences.grounds
-        taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
+        taken = list(dict.fromkeys([*chains, *find_failed_over(cib, self.ctx.node_id)]))
         timeouts = Timeouts(cib, from_epoch(int(self.ctx.epoch)))
         self._timeouts |= {id: timeouts.of(id, "stop") for id in (*taken, *self._taken) if id in timeouts}
         return in_start_order(taken, sequences.below)
 
-    def _next(self) -> None:
+    def _stop_next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
             self._waiting.pop(0)
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
-            self._put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
+            self._stop_resource(self.lrm.state.resources[first], self.lrm.state.starting(first))
         self.lrm.start_guard.follow(self._waiting)
-        self._go_on()
+        self._continue_join()
 
-    def _put_down(self, resource: Resource, known: Operation | None) -> None:
+    def _stop_resource(self, resource: Resource, known: Operation | None) -> None:
         """Stop a resource with its configured timeout, because a stop that times out causes fencing."""
         self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
@@ -198,13 +198,13 @@ class LeaseRecovery:
             return True
         return not starting and resource.last is not None and resource.last.action == "stop"
 
-    def _go_on(self) -> None:
+    def _continue_join(self) -> None:
         if self._doubt or self._reading:
             return
         answer = self._answer
         if answer is not None and self._early:
             self._early, self._reading = False, True
-            self.ctx.cib("cib_query", None, None, 0, self._chosen_again)
+            self.ctx.cib("cib_query", None, None, 0, self._plan_more_stops)
             return
         if self._waiting:
             if answer is not None and self.joiner.put_off(answer, self._waiting):

@@ -14,19 +14,19 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.document import taken_out
+from hashell.model.document import move_to_new_document
 from hashell.model.version import CibVersion
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
-from hashell.stack.crmd.failover.plans import Basis, Plan, StandingOrders, is_over, orders_of
+from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts, has_expired
 from hashell.stack.crmd.failover.scheduler_input import (
-    MOST,
-    after_loss,
-    alone,
+    MAX_HISTORIES,
+    count_histories,
     depends_on_dc,
-    histories,
-    unsteady,
-    worth_asking,
+    find_exclusive_resources,
+    find_unsafe_starts,
+    is_worth_planning,
+    simulate_node_loss,
 )
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
@@ -45,7 +45,7 @@ _SAVED = 5.0
 # Maximum seconds per plan, because a real transition may have to wait for it.
 _LONGEST = 2.0
 # Seconds before retrying a busy scheduler.
-_AGAIN = 10.0
+_RETRY_DELAY = 10.0
 # Seconds before rechecking a cluster that was too large for planning.
 _LATER = 3600.0
 # Sender name in the references of our scheduler requests.
@@ -92,7 +92,7 @@ class FailoverPlanner:
     def _is_useful(self) -> bool:
         """Whether the DC is free to plan and has peers that can run plans. This can change during a CIB query."""
         peers = self.ctx.peers
-        several = len(peers.active()) > 1 and peers.all_take_orders()
+        several = len(peers.active()) > 1 and peers.all_support_plans()
         return several and self.ctx.leases and self._waits
 
     def stop(self) -> None:
@@ -109,15 +109,15 @@ class FailoverPlanner:
         if rc or root is None or not self._is_useful or self._round is not None:
             return
         basis = Basis.of(self.ctx.peers, str(CibVersion.of(root)))
-        if self._last is not None and self._last[0] == basis and not is_over(self._last[1], self.ctx.epoch):
+        if self._last is not None and self._last[0] == basis and not has_expired(self._last[1], self.ctx.epoch):
             return
         self.ctx.questions.learn(root)
-        if (size := histories(root)) > MOST:
+        if (size := count_histories(root)) > MAX_HISTORIES:
             self.ctx.log("info", f"not precomputing failover plans: too many resource histories ({size})")
             self._rested = self.ctx.now + _LATER
             return
-        cib = taken_out(root)
-        running = alone(cib)
+        cib = move_to_new_document(root)
+        running = find_exclusive_resources(cib)
         if depends_on_dc(cib):
             running.pop(self.ctx.node_id, None)
         covered = self.ctx.questions.covered
@@ -133,9 +133,9 @@ class FailoverPlanner:
         while current.left:
             lost = current.left[0]
             dc = self.ctx.node_id if lost != self.ctx.node_id else min(current.basis.controllers - {lost})
-            question = after_loss(current.cib, lost, dc)
+            question = simulate_node_loss(current.cib, lost, dc)
             self.ctx.questions.ease(question, {lost})
-            if worth_asking(question):
+            if is_worth_planning(question):
                 current.asked_at = self.ctx.now
                 current.reference = self.ctx.reference("pe_calc", _ASKER)
                 self.ctx.emit(InvokeScheduler(current.reference, question, unhurried=True))
@@ -152,7 +152,7 @@ class FailoverPlanner:
         self._paid = max(self._paid, self.ctx.now) + cost / _SHARE
         if element is None or cost > _LONGEST:
             self.ctx.log("info", f"failover planning postponed: the scheduler is busy ({cost:.1f} s)")
-            self._rested = self.ctx.now + _AGAIN
+            self._rested = self.ctx.now + _RETRY_DELAY
             self.settle()
             return True
         lost = current.left.pop(0)
@@ -164,16 +164,18 @@ class FailoverPlanner:
             return True
         if graph.recheck_by:
             current.until = min(current.until or graph.recheck_by, graph.recheck_by)
-        if orders := orders_of(graph, current.running[lost], unsteady(current.cib, self.te.graph.pending())):
-            self._tell(current.basis, lost, Plan(orders, graph.recheck_by))
+        if orders := extract_planned_starts(
+            graph, current.running[lost], find_unsafe_starts(current.cib, self.te.graph.pending())
+        ):
+            self._broadcast_plan(current.basis, lost, Plan(orders, graph.recheck_by))
         self._ask_next()
         return True
 
-    def _tell(self, basis: Basis, lost: int, plan: Plan) -> None:
+    def _broadcast_plan(self, basis: Basis, lost: int, plan: Plan) -> None:
         """Broadcast a failover plan, which all nodes receive at the same point in the total message order."""
         peer = self.ctx.peers.by_id(str(lost))
         name = peer.name if peer else f"node {lost}"
         starts = f"{len(plan.orders)} starts, for version {basis.version} of the CIB"
         self.ctx.log("info", f"planned for a loss of {name}: {starts}")
-        orders = StandingOrders(basis, {lost: plan})
+        orders = FailoverPlans(basis, {lost: plan})
         self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=orders.element(), origin="standing"))

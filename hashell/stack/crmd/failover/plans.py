@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.operation import TransitionKey
-from hashell.model.operation.history import STANDING
+from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.values import integer, integer_of
 from hashell.stack.crmd.membership.peers import PeerTable
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 # Seconds within which all notifications of one node loss arrive. Later ones belong to another event.
-TOGETHER = 1.0
+LOSS_WINDOW = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class PlannedStart:
     """One start in a failover plan: its node, the ids of the starts it waits for, and its graph action."""
 
     id: int
@@ -42,7 +42,7 @@ class Order:
         """
         request = etree.fromstring(etree.tostring(self.action))
         number = zlib.crc32(f"{self.version} {self.id}".encode()) >> 1
-        request.set("transition-key", str(TransitionKey(number, 0, 0, STANDING)))
+        request.set("transition-key", str(TransitionKey(number, 0, 0, FAILOVER_PLAN_UUID)))
         return request
 
 
@@ -53,7 +53,7 @@ class Plan:
     The plan expires at `until` (epoch seconds, 0 for never), when a rule or failure timeout may change the result.
     """
 
-    orders: tuple[Order, ...]
+    orders: tuple[PlannedStart, ...]
     until: int = 0
 
 
@@ -73,7 +73,7 @@ class Basis:
 
 
 @dataclass(frozen=True, slots=True)
-class StandingOrders:
+class FailoverPlans:
     """A set of failover plans, keyed by the id of the lost node."""
 
     basis: Basis
@@ -81,11 +81,11 @@ class StandingOrders:
     belated: bool = False  #: made after the loss, and to be carried out at once
     ring_id: str = ""  # for late plans: a frozen DC's message may arrive in a later ring with the same members
 
-    def added_to(self, former: StandingOrders | None) -> StandingOrders:
+    def added_to(self, former: FailoverPlans | None) -> FailoverPlans:
         """Return these plans merged with earlier ones of the same basis. Each plan arrives in its own message."""
         if former is None or former.basis != self.basis:
             return self
-        return StandingOrders(self.basis, {**former.losses, **self.losses})
+        return FailoverPlans(self.basis, {**former.losses, **self.losses})
 
     def element(self) -> etree._Element:
         """Encode the plans as a `<standing_orders>` element."""
@@ -93,56 +93,58 @@ class StandingOrders:
         if self.belated:
             root.set("belated", "1")
             root.set("ring-id", self.ring_id)
-        root.set("ring", _listed(self.basis.ring))
-        root.set("controllers", _listed(self.basis.controllers))
+        root.set("ring", _format_ids(self.basis.ring))
+        root.set("controllers", _format_ids(self.basis.controllers))
         for lost, plan in self.losses.items():
             loss = etree.SubElement(root, "loss", node=str(lost), until=str(plan.until))
             for order in plan.orders:
-                element = etree.SubElement(loss, "order", id=str(order.id), node=order.node, after=_listed(order.after))
+                element = etree.SubElement(
+                    loss, "order", id=str(order.id), node=order.node, after=_format_ids(order.after)
+                )
                 element.append(etree.fromstring(etree.tostring(order.action)))
         return root
 
     @classmethod
-    def read(cls, root: etree._Element) -> StandingOrders:
+    def read(cls, root: etree._Element) -> FailoverPlans:
         """Decode a `<standing_orders>` element."""
-        basis = Basis(root.get("version", ""), _numbers(root, "ring"), _numbers(root, "controllers"))
-        losses = {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")}
+        basis = Basis(root.get("version", ""), _parse_ids(root, "ring"), _parse_ids(root, "controllers"))
+        losses = {integer_of(loss, "node"): _parse_plan(loss, basis.version) for loss in root.iterchildren("loss")}
         return cls(basis, losses, root.get("belated") == "1", root.get("ring-id", ""))
 
 
-def is_over(until: int, epoch: float) -> bool:
+def has_expired(until: int, epoch: float) -> bool:
     """Return whether a plan valid until `until` (0 for no limit) has expired at wall-clock time `epoch`."""
     return bool(until) and epoch >= until
 
 
-def _plan(loss: etree._Element, version: str) -> Plan:
+def _parse_plan(loss: etree._Element, version: str) -> Plan:
     orders = tuple(
-        Order(integer_of(order, "id"), order.get("node", ""), _numbers(order, "after"), order[0], version)
+        PlannedStart(integer_of(order, "id"), order.get("node", ""), _parse_ids(order, "after"), order[0], version)
         for order in loss.iterchildren("order")
         if len(order)
     )
     return Plan(orders, integer_of(loss, "until"))
 
 
-def _listed(numbers: Collection[int]) -> str:
+def _format_ids(numbers: Collection[int]) -> str:
     return " ".join(str(number) for number in sorted(numbers))
 
 
-def _numbers(element: etree._Element, name: str) -> frozenset[int]:
+def _parse_ids(element: etree._Element, name: str) -> frozenset[int]:
     return frozenset(integer(word) for word in element.get(name, "").split())
 
 
 @dataclass(frozen=True, slots=True)
-class _Reach:
+class _Prerequisites:
     """The planned starts that an action waits for, all on one node ('' if there are none)."""
 
     node: str = ""
     after: frozenset[int] = frozenset()
 
 
-def orders_of(
+def extract_planned_starts(
     graph: Transition, resources: Collection[str], barred: Collection[tuple[str, str]] = ()
-) -> tuple[Order, ...]:
+) -> tuple[PlannedStart, ...]:
     """Return the starts of `resources` that depend on no other node, in dependency order.
 
     Apart from pseudo-actions, such a start waits only for other starts on its node. `barred` lists the (node, resource)
@@ -153,19 +155,23 @@ def orders_of(
     for place, synapse in enumerate(graph.synapses):
         for number in synapse.inputs:
             waiting.setdefault(number, []).append(place)
-    free: dict[int, _Reach] = {}
-    found: list[Order] = []
+    free: dict[int, _Prerequisites] = {}
+    found: list[PlannedStart] = []
     ready = deque(place for place, count in missing.items() if not count)
     while ready:
         synapse = graph.synapses[ready.popleft()]
-        reach = _together([free[number] for number in synapse.inputs])
+        reach = _merge_prerequisites([free[number] for number in synapse.inputs])
         for action in synapse.actions:
-            if reach is None or not _possible(action, reach, resources) or (action.node, action.resource_id) in barred:
+            if (
+                reach is None
+                or not _can_run_independently(action, reach, resources)
+                or (action.node, action.resource_id) in barred
+            ):
                 continue
             free[action.id] = reach
             if action.kind == "rsc_op":
-                found.append(Order(action.id, action.node, reach.after, action.element))
-                free[action.id] = _Reach(action.node, frozenset((action.id,)))
+                found.append(PlannedStart(action.id, action.node, reach.after, action.element))
+                free[action.id] = _Prerequisites(action.node, frozenset((action.id,)))
             for place in waiting.get(action.id, ()):
                 missing[place] -= 1
                 if not missing[place]:
@@ -173,15 +179,15 @@ def orders_of(
     return tuple(found)
 
 
-def _together(inputs: list[_Reach]) -> _Reach | None:
+def _merge_prerequisites(inputs: list[_Prerequisites]) -> _Prerequisites | None:
     """Merge the prerequisites of several inputs; return None if they span more than one node."""
     nodes = {reach.node for reach in inputs if reach.node}
     if len(nodes) > 1:
         return None
-    return _Reach(next(iter(nodes), ""), frozenset().union(*(reach.after for reach in inputs)))
+    return _Prerequisites(next(iter(nodes), ""), frozenset().union(*(reach.after for reach in inputs)))
 
 
-def _possible(action: Action, reach: _Reach, resources: Collection[str]) -> bool:
+def _can_run_independently(action: Action, reach: _Prerequisites, resources: Collection[str]) -> bool:
     if action.kind == "pseudo_event":
         return True
     own = action.kind == "rsc_op" and not action.router and reach.node in ("", action.node)

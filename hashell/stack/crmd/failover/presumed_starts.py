@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.failover.plans import TOGETHER, Order
-from hashell.stack.crmd.failover.scheduler_input import holders, mark_started
+from hashell.stack.crmd.failover.plans import LOSS_WINDOW, PlannedStart
+from hashell.stack.crmd.failover.scheduler_input import find_active_nodes, mark_started
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 # Seconds for which a new DC presumes a start. The node reports it by then, unless it joins late.
@@ -23,7 +23,7 @@ _JOINING = 5.0
 
 @dataclass(slots=True)
 class _Start:
-    order: Order
+    order: PlannedStart
     lost: int
     at: float
     lasts: bool  #: we have been DC since
@@ -49,7 +49,7 @@ class PresumedStarts:
         self.ctx = context
         self._starts: dict[str, _Start] = {}  #: by resource
 
-    def add(self, lost: int, orders: Iterable[Order], *, due: bool = False) -> None:
+    def add(self, lost: int, orders: Iterable[PlannedStart], *, due: bool = False) -> None:
         """Presume the starts planned for the loss of node `lost`; `due` means that its lease has expired."""
         for order in orders:
             self._starts[order.resource] = _Start(order, lost, self.ctx.now, self.ctx.is_dc, due)
@@ -59,7 +59,7 @@ class PresumedStarts:
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
             start.due |= start.lost in self.ctx.silent
-            if not start.due and start.lost in members and self.ctx.now - start.at > TOGETHER:
+            if not start.due and start.lost in members and self.ctx.now - start.at > LOSS_WINDOW:
                 del self._starts[resource]
 
     def joined(self) -> None:
@@ -67,7 +67,7 @@ class PresumedStarts:
         for start in self._starts.values():
             start.lasts &= self.ctx.is_dc
 
-    def told_by(self, node: str) -> None:
+    def forget_node(self, node: str) -> None:
         """Drop the presumed starts of a node that has joined, because its history is now complete."""
         self._starts = {id: start for id, start in self._starts.items() if start.order.node.lower() != node.lower()}
 
@@ -92,7 +92,7 @@ class PresumedStarts:
         starts = self._open()
         for start in self._starts.values():
             start.marked = False
-        where = holders(cib, {start.order.resource for start in starts}) if starts else {}
+        where = find_active_nodes(cib, {start.order.resource for start in starts}) if starts else {}
         for start in starts:
             heir, lost = self.ctx.peers.get(start.order.node), self.ctx.peers.by_id(str(start.lost))
             nodes = where[start.order.resource]
@@ -115,7 +115,7 @@ class PresumedStarts:
             if action.task == "start" and (start := unmarked.get(action.resource_id))
             if action.node != start.order.node
         )
-        return max((0.0, *(start.at + TOGETHER - self.ctx.now for start in against)))
+        return max((0.0, *(start.at + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def decided(self, transition: Transition) -> set[str]:
         """Record the actions of a new transition that resolve presumed starts; return the nodes that must rejoin.

@@ -15,7 +15,7 @@ from hashell.model.events import EventId
 from hashell.model.operation import Operation
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.failover.plans import TOGETHER, Basis, Order, Plan, StandingOrders, is_over
+from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
 from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transition.graph import Transition
@@ -42,7 +42,7 @@ class FailoverRunner:
         self.ctx = context
         self.lrm = lrm
         self._limit = job_limit  #: how many starts at once
-        self._known: StandingOrders | None = None
+        self._known: FailoverPlans | None = None
         self._loss: _Loss | None = None
         self._passed_on = False  # the DC has requested an action here since the plans arrived
         self.expected = PresumedStarts(context)
@@ -50,7 +50,7 @@ class FailoverRunner:
         self.unserved: int | None = None
         self._ring_changed = 0.0
         self._leases_told = False  # the lease state was reported since the membership changed
-        self._waiting: list[Order] = []
+        self._waiting: list[PlannedStart] = []
         self._begun: dict[str, int] = {}  # plan step id of each resource being started
         self._done: set[int] = set()
 
@@ -59,18 +59,18 @@ class FailoverRunner:
         element = payload(message)
         if element is None or not self.ctx.dc or message.get("src", "").lower() != self.ctx.dc.lower():
             return
-        orders = StandingOrders.read(element)
+        orders = FailoverPlans.read(element)
         if not orders.belated:
             self._known, self._passed_on = orders.added_to(self._known), False
             self.look()
             return
-        self.count_on(orders)
+        self.presume_started(orders)
         fits = orders.ring_id == self.ctx.ring_id and Basis.of(self.ctx.peers, orders.basis.version) == orders.basis
         if fits and self.ctx.have_quorum:
             for node_id, plan in orders.losses.items():
                 self._carry_out(node_id, plan)
 
-    def count_on(self, belated: StandingOrders) -> None:
+    def presume_started(self, belated: FailoverPlans) -> None:
         """Presume that a late plan's starts have begun, and discard earlier plans. Every potential DC must do so."""
         self._known = self._loss = self.unserved = None
         for node_id, plan in belated.losses.items():
@@ -78,7 +78,7 @@ class FailoverRunner:
 
     # -- the loss --------------------------------------------------------------------------------------------
 
-    def left_at(self, node_ids: list[int], version: str) -> None:
+    def record_loss(self, node_ids: list[int], version: str) -> None:
         """Record the CIB version at which these nodes left. The report may be late if the CIB manager hung."""
         self._waiting, self._loss, self.unserved = [], None, None
         if len(node_ids) == 1:
@@ -96,7 +96,7 @@ class FailoverRunner:
         self._ring_changed, self._leases_told = self.ctx.now, False
         self.look()
 
-    def leases_told(self) -> None:
+    def note_lease_state(self) -> None:
         """Note that the lease state for the current membership has arrived."""
         self._leases_told = True
         self.look()
@@ -123,11 +123,11 @@ class FailoverRunner:
 
     def _is_open(self, loss: _Loss) -> bool:
         """Return whether this node may still act on the loss without the DC."""
-        return not (loss.acted or self._passed_on) and self.ctx.now - loss.at <= TOGETHER
+        return not (loss.acted or self._passed_on) and self.ctx.now - loss.at <= LOSS_WINDOW
 
     def _fits(self, loss: _Loss, plan: Plan) -> bool:
         """Return whether the plan is unexpired, the node has quorum, and both membership views match the plan."""
-        if self._known is None or is_over(plan.until, self.ctx.epoch) or not self.ctx.have_quorum:
+        if self._known is None or has_expired(plan.until, self.ctx.epoch) or not self.ctx.have_quorum:
             return False
         basis, peers, gone = self._known.basis, self.ctx.peers.all(), {loss.node_id}
         ring = {peer.node_id for peer in peers if peer.member}
@@ -163,7 +163,7 @@ class FailoverRunner:
         for order in list(self._waiting):
             if order.after <= self._done and len(self._begun) < self._limit:
                 self._waiting.remove(order)
-                if self.lrm.begin_by_standing_order(order.request):
+                if self.lrm.start_from_failover_plan(order.request):
                     self._begun[order.resource] = order.id
 
     def finished(self, done: Operation) -> None:

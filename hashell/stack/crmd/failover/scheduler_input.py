@@ -9,18 +9,18 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.goingdown import build_on_none
-from hashell.model.coverage.resting import count_resting
+from hashell.model.coverage.goingdown import avoid_stopping_instances
+from hashell.model.coverage.resting import count_promoted_in_maintenance
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
-from hashell.model.operation.history import AgentTraits, forget_cured, node_history, record, was_active
-from hashell.model.operation.unfinished import unfinished
+from hashell.model.operation.history import AgentTraits, drop_resolved_failure, node_history, record, was_active
+from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.model.values import integer_of
 from hashell.stack.crmd.executor.history import Resource, agent_of
-from hashell.stack.crmd.executor.operations import requested
+from hashell.stack.crmd.executor.operations import parse_operation_request
 from hashell.stack.crmd.transition.graph import Action
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
@@ -28,15 +28,15 @@ _NEEDS_NO_FENCING = ("quorum", "nothing")
 _GOING = ("stop", "demote", "migrate_to")
 # Clusters with more resource histories get no plans. At 2 x 1,000, each node's plan blocks the controller for 0.05 s
 # and the scheduler for 0.2 s.
-MOST = 2000
+MAX_HISTORIES = 2000
 
 
-def histories(cib: etree._Element) -> int:
+def count_histories(cib: etree._Element) -> int:
     """Count the resource histories in the CIB, as a measure of scheduling cost."""
     return len(cib.findall("status/node_state/lrm/lrm_resources/lrm_resource"))
 
 
-def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
+def simulate_node_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
     """Return the scheduler input that node `dc` would use after node `lost` failed and before it is fenced."""
     question = copy_tree(cib)
     question.set("dc-uuid", str(dc))
@@ -46,12 +46,12 @@ def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
             state.set(name, value)
         for attributes in state.findall("transient_attributes"):
             state.remove(attributes)
-    build_on_none(question)
-    count_resting(question)
+    avoid_stopping_instances(question)
+    count_promoted_in_maintenance(question)
     return question
 
 
-def worth_asking(question: etree._Element) -> bool:
+def is_worth_planning(question: etree._Element) -> bool:
     """Return whether a failover plan is useful: some resource needs no fencing, and placement ignores utilization.
 
     With utilization, each running resource affects the placement of others, so the DC would move the started ones
@@ -70,7 +70,7 @@ def depends_on_dc(cib: etree._Element) -> bool:
     return any(True for _ in cib.iterfind("configuration//expression[@attribute='#is_dc']"))
 
 
-def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
+def find_active_nodes(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
     """Map each named resource to the ids of the nodes on which it may be active.
 
     The set is empty for fence devices and Pacemaker Remote connections, which are left to the DC.
@@ -85,28 +85,28 @@ def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
     return where
 
 
-def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
+def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
     """Map each node id to the resources active only there, which no other node can be starting or stopping."""
     found: dict[int, set[str]] = {}
-    for name, nodes in holders(cib, _plain(cib)).items():
+    for name, nodes in find_active_nodes(cib, _iter_plain_primitives(cib)).items():
         if len(nodes) == 1:
             found.setdefault(next(iter(nodes)), set()).add(name)
     return {node: frozenset(names) for node, names in found.items()}
 
 
-def unsteady(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, str]]:
+def find_unsafe_starts(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, str]]:
     """Return the (node, resource) pairs that must not start because a related resource is stopping there.
 
     The scheduler considers that resource running until its stop completes.
     """
     going = {(action.node, base_name(action.resource_id)) for action in pending if action.task in _GOING}
-    going |= {(one.node, base_name(one.resource)) for one in unfinished(cib)}
+    going |= {(one.node, base_name(one.resource)) for one in find_unfinished_operations(cib)}
     configuration = cib.find("configuration")
     chains = Chains(configuration).all() if going and configuration is not None else ()
     return {(node, id) for own, below in chains for node, name in going if name in own or name in below for id in own}
 
 
-def _plain(cib: etree._Element) -> Iterator[str]:
+def _iter_plain_primitives(cib: etree._Element) -> Iterator[str]:
     """Yield the ids of the primitives that are neither cloned, bundled nor guest nodes."""
     for path in ("primitive", "group/primitive"):
         for primitive in cib.iterfind(f"configuration/resources/{path}"):
@@ -117,7 +117,7 @@ def _plain(cib: etree._Element) -> Iterator[str]:
 def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> bool:
     """Add a pending start to a node's history in `cib`; return False if it is there or the node has no state."""
     target = next(request.iterchildren("primitive"))
-    op = requested(request, target)
+    op = parse_operation_request(request, target)
     resource = Resource(op.resource, agent_of(target))
     state = next(cib.iterfind(f"status/node_state[@id='{node_id}']"), None)
     if state is None:
@@ -137,7 +137,7 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)
     if starts and not begins:
         return False
-    forget_cured(known)
+    drop_resolved_failure(known)
     if begins:
         return False
     known[:] = [entry for entry in known if entry.get("id") != last]

@@ -15,13 +15,13 @@ from hashell.model.document import CallOption, copy_tree
 from hashell.model.events import EventId
 from hashell.model.scores import INFINITY
 from hashell.model.values import integer
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
+from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import OURS, Peer
-from hashell.stack.crmd.membership.remote_nodes import NEWS
+from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import node_state
 from hashell.stack.crmd.transition.engine import TransitionEngine
@@ -32,7 +32,7 @@ RECORD_TIMER = "fencing-record"
 _ORIGIN = "send_stonith_update"
 # Attempts to write a fenced node's state to the CIB, and the seconds between them.
 _TRIES = 10
-_AGAIN = 1.0
+_RETRY_DELAY = 1.0
 
 
 class Fencing:
@@ -69,7 +69,7 @@ class Fencing:
             self._write_remote(action.node)
             self._confirm(action)
             return
-        if earlier := self._under_way(action):
+        if earlier := self._find_pending_request(action):
             action.asked_at, self._asked[earlier] = self._asked[earlier].asked_at, action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
             return
@@ -92,7 +92,7 @@ class Fencing:
         action = self._asked.get(token)
         return action is not None and not self._is_back(action.node, action.asked_at)
 
-    def _under_way(self, action: Action) -> int:
+    def _find_pending_request(self, action: Action) -> int:
         """Return the token of a pending request that also covers this action, or 0."""
         peer = self.ctx.peers.get(action.node)
         for token, asked in self._asked.items():
@@ -120,7 +120,7 @@ class Fencing:
         if action is None:
             return
         if action.removes_node and action.node.lower() == self.ctx.name.lower():
-            self._fenced_ourselves(action.fencing, self.ctx.name, younger=self.began >= action.asked_at)
+            self._handle_own_fencing(action.fencing, self.ctx.name, younger=self.began >= action.asked_at)
             return
         if action.removes_node and self._lost_again(action.node, action.asked_at):
             self.ctx.log(
@@ -130,7 +130,7 @@ class Fencing:
             self._record(action.node, action.asked_at, action.node_id)
         if self.te.owns(action):
             self._confirm(action)
-        elif not self._asked_again(action.node):
+        elif not self._has_pending_request(action.node):
             self.te.restart("Fencing of an earlier transition")
 
     def _answered(self, token: int, ok: bool, has_device: bool) -> Action | None:
@@ -164,7 +164,7 @@ class Fencing:
             values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
             self.ctx.emit(AttrdUpdate(action.node, values))
 
-    def _fenced_by_others(self, target: str) -> list[Action]:
+    def _pop_pending_actions(self, target: str) -> list[Action]:
         """Remove and return our pending actions for `target`, which another client has had fenced."""
         self.failures.pop(target, None)
         found = {
@@ -176,7 +176,7 @@ class Fencing:
             del self._asked[token]
         return list(found.values())
 
-    def _asked_again(self, node: str) -> bool:
+    def _has_pending_request(self, node: str) -> bool:
         return any(action.node.lower() == node.lower() and self.te.owns(action) for action in self._asked.values())
 
     def _confirm(self, action: Action) -> None:
@@ -191,10 +191,10 @@ class Fencing:
         """Handle a notification that `target` was fenced at the request of `origin`."""
         # A cluster node may have rejoined at any time since the request. A remote node that reconnected before the
         # result is filtered out earlier (`FencingTiming.is_outdated`), so only the notification delay matters for it.
-        since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
+        since = self.ctx.now - (FENCING_NOTICE_DELAY if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
             younger = self.began >= since and not late.asked_since
-            self._fenced_ourselves(action, origin, younger=younger, came_since=late.came_since)
+            self._handle_own_fencing(action, origin, younger=younger, came_since=late.came_since)
             return
         back = self._is_back(target, since)
         if not back:
@@ -202,7 +202,7 @@ class Fencing:
             self._expect_down(target)
         if self.ctx.is_dc:
             # A manual confirmation usually means that our own request hangs, so stop waiting for it.
-            asked = self._fenced_by_others(target)
+            asked = self._pop_pending_actions(target)
             self._record(target, asked[0].asked_at if asked else since)
             for request in asked:
                 self._confirm(request)
@@ -228,7 +228,7 @@ class Fencing:
             else:
                 write()
 
-    def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
+    def _handle_own_fencing(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
         """Exit on a report that this node was fenced, unless it refers to the time before the node restarted.
 
         A node with active resources continues only if all peers know that it is back; exiting then would cause a
@@ -246,7 +246,7 @@ class Fencing:
             self.ctx.log("info", f"ignoring fencing ({action}) by {origin}: it was requested before this node rejoined")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
-        self.ctx.emit(FallSilent())
+        self.ctx.emit(BlockVirtualIps())
         self.ctx.emit(Exit(101 if panics else 100))
 
     def _is_back(self, target: str, since: float) -> bool:
@@ -281,20 +281,22 @@ class Fencing:
         if peer is not None:
             self._write(peer)
         elif node_id:
-            self._write_unmet(target, node_id)
+            self._write_unseen(target, node_id)
         else:
-            name = literal(target)
+            name = xpath_literal(target)
             path = f"//nodes/node[@uname={name}] | //primitive[@id={name} and @provider='pacemaker' and @type='remote']"
-            self.ctx.cib("cib_query", path, None, CallOption.XPATH, lambda rc, node: self._identified(target, rc, node))
+            self.ctx.cib(
+                "cib_query", path, None, CallOption.XPATH, lambda rc, node: self._handle_node_lookup(target, rc, node)
+            )
 
-    def _identified(self, target: str, rc: int, node: etree._Element | None) -> None:
+    def _handle_node_lookup(self, target: str, rc: int, node: etree._Element | None) -> None:
         """Record the fencing of an unseen node, using the id of its `<node>` or connection resource in the CIB."""
         if rc or node is None:
             self.ctx.log("warning", f"node {target} was fenced, but is not in this cluster's configuration")
         else:
-            self._write_unmet(target, node.get("id", ""))
+            self._write_unseen(target, node.get("id", ""))
 
-    def _write_unmet(self, target: str, node_id: str) -> None:
+    def _write_unseen(self, target: str, node_id: str) -> None:
         if node_id.isdecimal():
             self._write(Peer(target, int(node_id)))
         else:
@@ -328,8 +330,8 @@ class Fencing:
                 return
             self.ctx.log("error", f"cannot record the fencing of {name} (CIB error {rc}); retrying")
             self.unwritten[name] = partial(self._store, kept, tries - 1)
-            self.ctx.emit(SetTimer(RECORD_TIMER, _AGAIN))
+            self.ctx.emit(SetTimer(RECORD_TIMER, _RETRY_DELAY))
 
         self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE, stored)
-        path = f"//node_state[@uname={literal(state.get('uname', ''))}]/*"
+        path = f"//node_state[@uname={xpath_literal(state.get('uname', ''))}]/*"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)

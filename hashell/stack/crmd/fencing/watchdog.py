@@ -10,7 +10,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 
 
-class Unguarded:
+class MissingWatchdogReporter:
     """Sets a node attribute when two consecutive checks find no watchdog, which is armed only after joining."""
 
     def __init__(self, context: Context) -> None:
@@ -18,7 +18,7 @@ class Unguarded:
         self._missed = False  # at the last check
         self._told: bool | None = None  # last published value; None if a previous controller may have set one
 
-    def looked(self, *, guarded: bool) -> None:
+    def record_check(self, *, guarded: bool) -> None:
         counted_on = bool(self.ctx.options.watchdog_timeout)
         missing = counted_on and self.ctx.have_quorum and not guarded
         if missing == self._missed != self._told and (counted_on or self._told):

@@ -8,7 +8,7 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.document import CallOption
-from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.effects import AttrdRefresh, AttrdUpdate
 from hashell.stack.crmd.executor.history import ExecutorState
 from hashell.stack.crmd.join.dc import PUTS_OFF, TAKES_ORDERS
@@ -44,7 +44,7 @@ class Joiner:
     def offered(self, message: etree._Element) -> None:
         """Accept a DC's join offer, and reply with a join request that carries the local CIB version."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
-        if not compatible(feature_set, self.ctx.feature_set):
+        if not can_join_dc(feature_set, self.ctx.feature_set):
             self.ctx.log(
                 "critical", f"cannot join: DC {dc} has feature set {feature_set}, this node has {self.ctx.feature_set}"
             )

@@ -17,8 +17,8 @@ from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import carry_over
 from hashell.model.values import is_true
 from hashell.model.version import COUNTERS, counter
-from hashell.model.xmltext import literal
-from hashell.stack.crmd.context import Context, compatible
+from hashell.model.xmltext import xpath_literal
+from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
@@ -29,13 +29,13 @@ _OLD_DATA = -205
 _SCHEMA_LIMIT = (4, 0)
 # The CIB operation with which the DC replaces a joining node's history.
 HISTORY_REPLACED = "cib_commit_transact"
-AGAIN_TIMER = "join-again"
+JOIN_RETRY_TIMER = "join-again"
 # Join request attribute: the failover plan format that the node supports.
 TAKES_ORDERS = "standing-orders"
 # Attribute with which a DC offers, and a node requests, a deferred join.
 PUTS_OFF = "put-off"
 # Seconds before repeating a round after a CIB error, which may recur immediately.
-_AGAIN = 1.0
+_RETRY_DELAY = 1.0
 
 
 class DcJoin:
@@ -138,7 +138,7 @@ class DcJoin:
         if generation is None:
             return "its join request has no CIB version"
         feature_set = message.get("crm_feature_set")
-        if not compatible(self.ctx.kept, feature_set):
+        if not can_join_dc(self.ctx.kept, feature_set):
             return f"feature set {feature_set} is incompatible with {self.ctx.kept}"
         better = self.best is None or _version(generation) > self.best
         if better and not _schema_known(generation.get("validate-with")):
@@ -159,25 +159,25 @@ class DcJoin:
         if host:
             self._spreads = host
             self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
-            self.ctx.cib("cib_query", "status", None, 0, partial(self._to_be_replaced, source))
+            self.ctx.cib("cib_query", "status", None, 0, partial(self._save_states_before_sync, source))
         round_number = self.join_id
         self._sync_call = self.ctx.cib(
-            "cib_sync", None, None, 0, lambda rc, _o: self._synced(rc, source, round_number), host=host
+            "cib_sync", None, None, 0, lambda rc, _o: self._handle_sync_result(rc, source, round_number), host=host
         )
 
-    def _to_be_replaced(self, source: str, rc: int, status: etree._Element | None) -> None:
+    def _save_states_before_sync(self, source: str, rc: int, status: etree._Element | None) -> None:
         states = _states(rc, status)
         self._former += states if self.ctx.is_dc else []
         self.ctx.unwritten.to_be_replaced(states, source)
 
-    def _synced(self, rc: int, source: str, round_number: int) -> None:
+    def _handle_sync_result(self, rc: int, source: str, round_number: int) -> None:
         if not self.syncing or round_number != self.join_id or not self.ctx.is_dc:
             return
         if rc not in (0, _OLD_DATA):
             self.ctx.log("error", f"join {self.join_id}: CIB of {source} could not be synchronised (error {rc})")
             if source.lower() != self.ctx.name.lower():
                 self.bad_sources.append(source)
-            self._failed()
+            self._schedule_retry()
             return
         self._forget_best()
         if self.ctx.state is not State.FIN:
@@ -198,7 +198,7 @@ class DcJoin:
         states = _states(rc, status)
         self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
-        self._doubt_goodbyes(states)
+        self._preserve_unclean_nodes(states)
         theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
         self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
         early, self._early = self._early, []
@@ -221,14 +221,14 @@ class DcJoin:
                 continue
             peer = self.ctx.peers.by_id(node_id) or self.ctx.peers.get(name)
             if peer is not None and peer.active and str(peer.node_id) != node_id:
-                self.ctx.cib("cib_delete", f"//node_state[@id={literal(node_id)}]", None, CallOption.XPATH)
+                self.ctx.cib("cib_delete", f"//node_state[@id={xpath_literal(node_id)}]", None, CallOption.XPATH)
             if peer is None and is_member(state):
                 peer = self.ctx.peers.ensure(name, int(node_id))
             if peer is None or peer.active or {peer.expected, state.get("expected")} != {"down", "member"}:
                 continue
-            peer.expected = "member" if _left_some(state) else "down"
+            peer.expected = "member" if _has_active_resources(state) else "down"
 
-    def _doubt_goodbyes(self, states: list[etree._Element]) -> None:
+    def _preserve_unclean_nodes(self, states: list[etree._Element]) -> None:
         """Keep absent nodes unclean if the replaced CIB showed active resources there.
 
         The winning CIB may come from a newly started node that has no record of them.
@@ -237,7 +237,12 @@ class DcJoin:
         former, self._former = self._former, []
         for state in former:
             peer = self.ctx.peers.by_id(state.get("id", "")) if state.get("id") not in told else None
-            if peer is not None and not peer.active and state.get("expected") == "member" and _left_some(state):
+            if (
+                peer is not None
+                and not peer.active
+                and state.get("expected") == "member"
+                and _has_active_resources(state)
+            ):
                 peer.expected = "member"
 
     def _answer(self, peer: Peer) -> None:
@@ -276,28 +281,28 @@ class DcJoin:
         else:
             set_phase(peer, JoinPhase.CONFIRMED)
         transaction = etree.Element("cib_transaction")
-        path = f"//node_state[@uname={literal(peer.name)}]/lrm"
+        path = f"//node_state[@uname={xpath_literal(peer.name)}]/lrm"
         if self.ctx.options.shutdown_lock:
             path += "/lrm_resources/lrm_resource[not(@shutdown-lock) or lrm_rsc_op]"
-        _member(transaction, "cib_delete", path, None, CallOption.XPATH | CallOption.TRANSACTION)
-        _member(transaction, "cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.TRANSACTION)
+        _add_to_transaction(transaction, "cib_delete", path, None, CallOption.XPATH | CallOption.TRANSACTION)
+        _add_to_transaction(transaction, "cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.TRANSACTION)
         self._storing += 1
-        self.ctx.cib(HISTORY_REPLACED, None, transaction, 0, lambda rc, _o: self._confirmed(rc, peer))
+        self.ctx.cib(HISTORY_REPLACED, None, transaction, 0, lambda rc, _o: self._handle_history_stored(rc, peer))
 
-    def _confirmed(self, rc: int, peer: Peer) -> None:
+    def _handle_history_stored(self, rc: int, peer: Peer) -> None:
         self._storing -= 1
         if rc:
             self.ctx.log("error", f"history of {peer.name} could not be stored: CIB error {rc}")
             if peer.phase is JoinPhase.CONFIRMED:
                 peer.phase = JoinPhase.FINALIZED  # scheduling must wait for its history
-            self._failed()
+            self._schedule_retry()
             return
         self.check()
 
-    def _failed(self) -> None:
+    def _schedule_retry(self) -> None:
         """Schedule a new join round after a CIB error."""
         self._failed_round = self.join_id
-        self.ctx.emit(SetTimer(AGAIN_TIMER, _AGAIN))
+        self.ctx.emit(SetTimer(JOIN_RETRY_TIMER, _RETRY_DELAY))
 
     def again(self) -> None:
         """Restart a failed join round once the retry delay has passed."""
@@ -334,11 +339,13 @@ def _states(rc: int, status: etree._Element | None) -> list[etree._Element]:
     return list(status.iterchildren("node_state")) if status is not None and not rc else []
 
 
-def _left_some(state: etree._Element) -> bool:
+def _has_active_resources(state: etree._Element) -> bool:
     return any(was_active(resource) for resource in state.iter("lrm_resource"))
 
 
-def _member(transaction: etree._Element, op: str, section: str, element: etree._Element | None, options: int) -> None:
+def _add_to_transaction(
+    transaction: etree._Element, op: str, section: str, element: etree._Element | None, options: int
+) -> None:
     member = etree.SubElement(transaction, "cib_command", t="cib", cib_op=op, cib_section=section)
     member.set("cib_callid", str(len(transaction)))
     member.set("cib_callopt", str(options))

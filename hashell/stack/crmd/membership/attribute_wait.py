@@ -34,13 +34,13 @@ class UnwrittenAttributes:
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
         """Remember the attributes before the CIB of `source` replaces them, except that node's own."""
-        self._before |= _named(state for state in states if state.get("uname") != source)
+        self._before |= _collect_attribute_keys(state for state in states if state.get("uname") != source)
 
     def replaced(self, states: Iterable[etree._Element]) -> None:
         """Determine which attributes the CIB replacement removed."""
         self._since = None
         if self._before:
-            self._lost |= self._before - _named(states)
+            self._lost |= self._before - _collect_attribute_keys(states)
             self._before = set()
 
     @property
@@ -53,8 +53,8 @@ class UnwrittenAttributes:
         states = cib.findall("status/node_state")
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}
-            self._lost = {pair for pair in self._lost - _named(states) if pair[0] in members}
-        if not self._lost and not _lacks_last(states, peers):
+            self._lost = {pair for pair in self._lost - _collect_attribute_keys(states) if pair[0] in members}
+        if not self._lost and not _lacks_feature_set(states, peers):
             self._since = None
             return 0.0
         self._since = now if self._since is None else self._since
@@ -64,11 +64,11 @@ class UnwrittenAttributes:
         return 0.0
 
 
-def _named(states: Iterable[etree._Element]) -> set[tuple[str, str]]:
+def _collect_attribute_keys(states: Iterable[etree._Element]) -> set[tuple[str, str]]:
     return {(state.get("id", ""), pair.get("name", "")) for state in states for pair in state.iterfind(_PAIRS)}
 
 
-def _lacks_last(states: list[etree._Element], peers: Iterable[Peer]) -> bool:
+def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer]) -> bool:
     """Return whether a joined hashell node lacks `#feature-set` while other nodes have it.
 
     Nodes without history are ignored, because they only get probes at first.

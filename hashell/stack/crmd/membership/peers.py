@@ -12,16 +12,16 @@ from enum import IntEnum
 
 from lxml import etree
 
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 
 # Message attribute that identifies the sender's implementation, and its values.
-MAKE, OURS, THEIRS = "make", OUR_MARK, "pacemaker"
+MAKE, OURS, THEIRS = "make", HASHELL_MARKER, "pacemaker"
 # Message attribute that distinguishes a process from its predecessor, whose PID it may reuse after a reboot.
 MARK = "mark"
 # The messages that carry `MARK`.
 MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
 # Messages that always originate from the controller itself, never from a client.
-_OF_THEMSELVES = MARKED | {"noop"}
+_IDENTIFYING_TASKS = MARKED | {"noop"}
 
 
 class JoinPhase(IntEnum):
@@ -77,7 +77,7 @@ class PeerTable:
         self._peers: dict[str, Peer] = {}
         self._listed: dict[int, str] = {}
 
-    def listed(self, nodes: Sequence[tuple[int, str]]) -> None:
+    def set_node_list(self, nodes: Sequence[tuple[int, str]]) -> None:
         """Update the table from the configured node list, including nodes that have never joined.
 
         A node without a name ('') announces it on joining, and counts as missing until then.
@@ -86,9 +86,9 @@ class PeerTable:
         for peer in self.all():
             if peer.glimpsed and peer.node_id not in self._listed:
                 self.forget(peer.name)
-        self.recall()
+        self.restore_listed_nodes()
 
-    def recall(self) -> None:
+    def restore_listed_nodes(self) -> None:
         """Restore the entries of configured nodes that were removed from the table."""
         for node_id, name in self._listed.items():
             if name and self.by_id(str(node_id)) is None and self.get(name) is None:
@@ -129,7 +129,7 @@ class PeerTable:
     def active_names(self) -> list[str]:
         return [p.name for p in self.active()]
 
-    def all_take_orders(self) -> bool:
+    def all_support_plans(self) -> bool:
         """Return whether all active controllers announced support for failover plans when they joined."""
         return all(peer.takes_orders for peer in self.active())
 
@@ -141,12 +141,12 @@ class PeerTable:
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)
 
-    def leave_out(self) -> None:
+    def mark_excluded(self) -> None:
         """Mark absent nodes as excluded from a quorate partition, which may take over their resources."""
         for peer in self.all():
             peer.fell |= not peer.member
 
-    def returning(self) -> list[int]:
+    def list_returning(self) -> list[int]:
         """Return the ids of lost nodes that are members again but have no controller yet."""
         return [p.node_id for p in self.all() if p.fell and p.member and not p.online and p.expected != "down"]
 
@@ -199,9 +199,9 @@ class PeerTable:
         return changed
 
 
-def hear(peer: Peer, message: etree._Element, now: float) -> None:
+def update_peer_from_message(peer: Peer, message: etree._Element, now: float) -> None:
     """Update a peer's implementation, feature set and process identity from one of its messages."""
-    if message.get("crm_task") in _OF_THEMSELVES:
+    if message.get("crm_task") in _IDENTIFYING_TASKS:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
     if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
         if peer.mark not in ("", mark):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 # Seconds to wait after quorum returns: two ARP retries.
-_PATIENCE = 2.0
+_GRACE_PERIOD = 2.0
 
 
 class QuorumGrace:
@@ -24,7 +24,7 @@ class QuorumGrace:
         """Record a new membership, given as node ids."""
         here = frozenset(members)
         if quorate and not self._quorate:
-            self._missed, self._until = self._last, now + _PATIENCE
+            self._missed, self._until = self._last, now + _GRACE_PERIOD
         elif self._quorate and not quorate and now < self._until:
             self._last |= self._missed  # a short-lived quorum has not dealt with them
         self._missed -= here

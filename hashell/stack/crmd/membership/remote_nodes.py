@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.document import nodes_matching
-from hashell.model.nodekinds import NAMING, names_in
+from hashell.model.nodekinds import REMOTE_NODES_XPATH, names_in
 from hashell.model.operation.history import was_active
 from hashell.model.values import integer, is_true
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 
 # Task of the message that broadcasts a remote node's state.
 TASK = "remote_state"
@@ -25,7 +25,7 @@ PLACE = "connection_place"
 # Message attribute: the connection was refused because another node has the same address and port.
 DOUBLE = "connection_double"
 # Seconds within which a fencing result reaches all nodes. A younger connection was made after the fencing.
-NEWS = 2.0
+FENCING_NOTICE_DELAY = 2.0
 
 
 @dataclass(slots=True)
@@ -108,11 +108,11 @@ class RemoteNodes:
 
     def read(self, cib: etree._Element) -> None:
         """Synchronize the set of remote nodes with the CIB."""
-        names, known, looked = names_in(nodes_matching(cib, NAMING)), self._nodes, self._looked
+        names, known, looked = names_in(nodes_matching(cib, REMOTE_NODES_XPATH)), self._nodes, self._looked
         self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, unused=looked) for name in names}
         self._looked = True
         for node in self._nodes.values():
-            if node.unused and _runs_something(cib, node.name):
+            if node.unused and _has_active_resources(cib, node.name):
                 node.unused = False
 
     def element(self) -> etree._Element:
@@ -138,7 +138,7 @@ class RemoteNodes:
                 self.heard(name, now, here=here, host=host, place=entry.get(PLACE) or "")
 
 
-def _runs_something(cib: etree._Element, node: str) -> bool:
+def _has_active_resources(cib: etree._Element, node: str) -> bool:
     """Return whether the node's history shows an active resource, such as an unmanaged one left at shutdown."""
-    found = nodes_matching(cib, f"//node_state[@uname={literal(node)}]/lrm/lrm_resources/lrm_resource")
+    found = nodes_matching(cib, f"//node_state[@uname={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource")
     return any(map(was_active, found))

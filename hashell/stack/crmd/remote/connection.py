@@ -19,10 +19,10 @@ from hashell.model.values import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import (
     CancelOperation,
+    CheckRemotePort,
     ConnectRemote,
     DisconnectRemote,
     ExecuteOperation,
-    LookForRemote,
     PokeRemote,
 )
 from hashell.stack.crmd.executor.history import CONTAINER
@@ -34,12 +34,12 @@ _AGAIN, _LEFT, _LOOK = "again", "left", "look"
 # Seconds: timeout of a connection attempt, delay before the next, and minimum time left to make another.
 _ATTEMPT, _PAUSE, _MIN_TIME_FOR_RETRY = 10.0, 1.0, 3.0
 # Initial and maximum seconds between port checks of an unreachable node.
-_LOOKS = 2.0, 30.0
+_PORT_CHECK_DELAYS = 2.0, 30.0
 # Seconds within which a remote node reports that another cluster node has connected.
 _TAKEN_OVER = 5.0
 _INACTIVE = "Remote connection inactive"
 _LOST = "Lost connection to remote executor"
-_SILENT = "Remote executor did not respond"
+_NO_RESPONSE = "Remote executor did not respond"
 
 
 class Phase(Enum):
@@ -51,7 +51,7 @@ class Phase(Enum):
     MOVED = auto()
 
 
-class Trace(Enum):
+class CibPresence(Enum):
     """How a remote connection appears in the CIB."""
 
     NONE = auto()
@@ -59,7 +59,7 @@ class Trace(Enum):
     CONFIGURED = auto()
 
 
-class Home(Protocol):
+class ConnectionHost(Protocol):
     """The callbacks through which a connection reports to its hosting controller."""
 
     def done(self, op: Operation, rc: int, status: int, reason: str, began: float) -> None:
@@ -83,7 +83,7 @@ class Home(Protocol):
     def no_machine(self, connection: Connection) -> None:
         """Report that the connection's name or address belongs to another node."""
 
-    def look_for(self, name: str, found: Callable[[Trace], None]) -> None:
+    def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
         """Look up in the CIB another remote node that appears to have the same address and port."""
 
     def follows(self, connection: Connection, name: str) -> None:
@@ -115,7 +115,7 @@ class _Monitor:
 class Connection:
     """The state machine of one remote connection resource, which runs its operations sequentially."""
 
-    def __init__(self, context: Context, name: str, home: Home) -> None:
+    def __init__(self, context: Context, name: str, home: ConnectionHost) -> None:
         self.ctx = context
         self.name = name
         self.phase = Phase.DOWN
@@ -180,10 +180,10 @@ class Connection:
             if self.phase is Phase.UP:
                 self.ctx.emit(DisconnectRemote(self.name))
                 self._home.dropped(self)
-            self._address, self._port = self._wanted = _place_of(op, self.name)
+            self._address, self._port = self._wanted = _read_address(op, self.name)
             self.is_guest = CONTAINER in op.parameters
             self.leaves, self._pause = False, 0.0
-            self._choose_machine(op)
+            self._choose_address(op)
         elif op.action == "monitor" and self.phase is Phase.UP:
             self._monitors[asked.token] = monitor = _Monitor(asked, self.ctx.now)
             self._poke(monitor)
@@ -196,7 +196,7 @@ class Connection:
             # The remote node's notification of the new connection may still be in transit.
             self.ctx.emit(SetTimer(self._timer(_LEFT), min(op.timeout_ms / 2000, _TAKEN_OVER)))
         elif op.action == "stop":
-            self._leave()
+            self._stop()
         elif op.action in ("migrate_to", "reload", "reload-agent"):
             self._may_move = op.action == "migrate_to" or self._may_move
             self._end(OcfCode.OK)
@@ -209,7 +209,7 @@ class Connection:
         if asked is not None:
             self._home.done(asked.operation, rc, status, reason, self._began)
 
-    def _rest(self) -> float:
+    def _remaining_seconds(self) -> float:
         """Return the seconds until the current operation times out."""
         assert self._current is not None
         return self._began + self._current.operation.timeout_ms / 1000 - self.ctx.now
@@ -221,7 +221,7 @@ class Connection:
         """The node's address and port as text; port 0 means the default."""
         return f"{self._address} port {self._port}"
 
-    def _choose_machine(self, op: Operation) -> None:
+    def _choose_address(self, op: Operation) -> None:
         """Connect to the node, using its previous address if that changed while resources were active there.
 
         They would otherwise keep running unmanaged and be started again at the new address. This does not apply to a
@@ -255,34 +255,34 @@ class Connection:
         self._number += 1
         self.phase = Phase.CONNECTING
         if self.ctx.peers.get(self.name) is not None:
-            self._object("a member of the cluster has the same name")
+            self._reject_duplicate("a member of the cluster has the same name")
             return
         number, other = self._number, self.ctx.remotes.at(self.place)
         if other and other.lower() != self.name.lower():
-            self._home.look_for(other, lambda trace: self._meet(number, other, trace))
+            self._home.look_for(other, lambda trace: self._resolve_address_conflict(number, other, trace))
         else:
             self._open()
 
-    def _object(self, reason: str) -> None:
+    def _reject_duplicate(self, reason: str) -> None:
         self.ctx.log("error", f"cannot connect to {self.name}: {reason}")
         self.phase = Phase.DOWN
         self._home.no_machine(self)
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
 
-    def _meet(self, number: int, other: str, trace: Trace) -> None:
+    def _resolve_address_conflict(self, number: int, other: str, trace: CibPresence) -> None:
         """Fail the start if node `other` still occupies the same address and port; otherwise connect."""
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
-        if trace is Trace.NONE or self.ctx.remotes.at(self.place) != other:
+        if trace is CibPresence.NONE or self.ctx.remotes.at(self.place) != other:
             self._open()
         else:
-            if trace is Trace.HISTORY:
+            if trace is CibPresence.HISTORY:
                 self._home.follows(self, other)
-            self._object(f"{other} has the same address and port")
+            self._reject_duplicate(f"{other} has the same address and port")
             self._advance()
 
     def _open(self) -> None:
-        seconds = max(_PAUSE, min(_ATTEMPT, self._rest()))
+        seconds = max(_PAUSE, min(_ATTEMPT, self._remaining_seconds()))
         self.ctx.emit(ConnectRemote(self.name, self._number, self._address, self._port, seconds))
 
     def connected(self, number: int, uptime: float, start_state: str) -> None:
@@ -307,7 +307,7 @@ class Connection:
         """Retry a failed connection attempt, or fail the start if it is `hopeless` or out of time."""
         if number != self._number or self.phase is not Phase.CONNECTING:
             return
-        if not hopeless and self._rest() > _MIN_TIME_FOR_RETRY:
+        if not hopeless and self._remaining_seconds() > _MIN_TIME_FOR_RETRY:
             self.ctx.emit(SetTimer(self._timer(_AGAIN), _PAUSE))
             return
         self.phase = Phase.DOWN
@@ -326,7 +326,7 @@ class Connection:
 
     def _look(self) -> None:
         address, port = self._wanted if self.phase is Phase.UP else (self._address, self._port)
-        self.ctx.emit(LookForRemote(self.name, self._number, address, port))
+        self.ctx.emit(CheckRemotePort(self.name, self._number, address, port))
 
     def listens(self, number: int, listens: bool) -> None:
         """Handle a port check of a node that shut down or was unreachable, and trigger a retry once it is back.
@@ -337,7 +337,7 @@ class Connection:
         if number != self._number or not self._waits:
             return
         if not listens:
-            first, last = _LOOKS
+            first, last = _PORT_CHECK_DELAYS
             self._pause = min(2 * self._pause, last) or first
             self.ctx.emit(SetTimer(self._timer(_LOOK), self._pause))
         elif self.phase is Phase.UP:
@@ -345,7 +345,7 @@ class Connection:
         elif self._pause or self.leaves:
             self._home.answers_again(self)
 
-    def _leave(self) -> None:
+    def _stop(self) -> None:
         """Stop the connection, cancelling its monitors and failing pending requests."""
         moved = self.phase is Phase.MOVED
         # Remember a previous address while it is unreachable, as resources may still run there. Once reached, forget
@@ -378,25 +378,25 @@ class Connection:
         self.phase = Phase.MOVED
         if self._current is not None and self._current.operation.action == "stop":
             self.ctx.emit(CancelTimer(self._timer(_LEFT)))
-            self._leave()
+            self._stop()
             self._advance()
 
     def lost(self, number: int, reason: str) -> None:
         """Handle an unexpected disconnect."""
         if number == self._number and self.phase in (Phase.UP, Phase.MOVED):
-            self._break(reason)
+            self._handle_disconnect(reason)
 
     def break_off(self, reason: str, *, told: bool = False) -> None:
         """Close a connection that has become unusable; `told` means that a monitor already reported the failure."""
         if self.phase is Phase.UP:
             self.ctx.emit(DisconnectRemote(self.name))
-            self._break(reason, told=told)
+            self._handle_disconnect(reason, told=told)
 
-    def _break(self, reason: str, *, told: bool = False) -> None:
+    def _handle_disconnect(self, reason: str, *, told: bool = False) -> None:
         begun = self._current.operation.action if self._current is not None else ""
         says_so = begun in ("start", "migrate_from", "stop")  # its result will report the disconnect
         if self.phase is Phase.UP and not says_so and self._home.let_go(self):
-            self._go(reason)
+            self._disconnect_in_maintenance(reason)
             return
         # Without a failure the scheduler would go on as if the node were there.
         told = told or self.phase is not Phase.UP or says_so
@@ -413,12 +413,12 @@ class Connection:
         self._home.dropped(self)
         if self._current is not None and self._current.operation.action == "stop":
             self.ctx.emit(CancelTimer(self._timer(_LEFT)))
-            self._leave()
+            self._stop()
         else:
             self._end(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, _LOST)
         self._advance()
 
-    def _go(self, reason: str) -> None:
+    def _disconnect_in_maintenance(self, reason: str) -> None:
         """Handle a disconnect in maintenance mode without recording a failure."""
         self.ctx.log("notice", f"{self.name} is disconnected in maintenance mode: {reason}")
         self.phase = Phase.DOWN
@@ -470,7 +470,7 @@ class Connection:
                 self._look()
             return
         if what == _LEFT:
-            self._leave()
+            self._stop()
             self._advance()
             return
         monitor = self._monitors.get(integer(what))
@@ -484,11 +484,11 @@ class Connection:
             return
         self._end_monitor(monitor.asked.token)
         op = monitor.asked.operation
-        self._home.done(op, OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, _SILENT, monitor.began)
+        self._home.done(op, OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, _NO_RESPONSE, monitor.began)
         self.break_off("it did not answer", told=op.interval_ms > 0)
 
 
-def _place_of(op: Operation, name: str) -> tuple[str, int]:
+def _read_address(op: Operation, name: str) -> tuple[str, int]:
     """Return the address and port in a connection's parameters. The address defaults to the node name."""
     given = op.parameters
     return address_in(given) or name, max(0, integer(given.get("port")))

@@ -17,7 +17,7 @@ from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.values import integer_of
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import (
@@ -27,13 +27,13 @@ from hashell.stack.crmd.effects import (
     CancelOperation,
     ExecuteOperation,
     ExecutorEffect,
-    TellWatchdogTimeout,
+    SendWatchdogTimeout,
     UnregisterResource,
 )
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.executor.operations import NodeExecutor
-from hashell.stack.crmd.membership.remote_nodes import DOUBLE, NEWS, PLACE, TASK
-from hashell.stack.crmd.remote.connection import TIMER, Connection, Phase, Trace
+from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DELAY, PLACE, TASK
+from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
 from hashell.stack.crmd.remote.executor import RemoteExecutor
 from hashell.stack.effects import FetchMetadata
 from hashell.stack.wire.access.verdicts import SHUTDOWN
@@ -45,7 +45,7 @@ MAINTENANCE = "maintenance_nodes"
 _SLACK = 20.0
 
 
-class Hosting:
+class RemoteNodeManager:
     """Hosts this controller's remote connections and the executors behind them.
 
     `own` is the local executor, which records operations on connections. `integrated(name)` is called when a remote
@@ -96,17 +96,17 @@ class Hosting:
             self._rely_on_watchdog(connection.name)
         if moved:
             executor.hold_results()
-            path = f"//node_state[@uname={literal(connection.name)}]/lrm"
+            path = f"//node_state[@uname={xpath_literal(connection.name)}]/lrm"
 
             def adopt(rc: int, history: etree._Element | None) -> None:
-                executor.begin_with(history if not rc else None)
+                executor.adopt_history(history if not rc else None)
                 connection.ready()
 
             self.ctx.cib("cib_query", path, None, CallOption.XPATH, adopt)
-            self._tell(connection.name, here=True, place=connection.place)
+            self._broadcast_state(connection.name, here=True, place=connection.place)
             return
         self._clean_up(connection.name, uptime)
-        self._tell(connection.name, here=True, place=connection.place)
+        self._broadcast_state(connection.name, here=True, place=connection.place)
         self._write_state(connection.name, "remote_node_up", in_ccm=str(int(self.ctx.epoch)), node_fenced="0")
         if start_state in ("standby", "online"):
             self._write_standby(connection.name, standby=start_state == "standby")
@@ -120,7 +120,7 @@ class Hosting:
             if not rc and state is not None and integer_of(state, "node_in_maintenance"):
                 self._maintained[name.lower()] = None
 
-        path = f"//node_state[@uname={literal(name)}]"
+        path = f"//node_state[@uname={xpath_literal(name)}]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH | CallOption.NO_CHILDREN, read)
 
     def _rely_on_watchdog(self, name: str) -> None:
@@ -131,7 +131,7 @@ class Hosting:
             watchdogs = (device.params for device in devices if device.agent == "fence_watchdog")
             lists = [params["pcmk_host_list"] for params in watchdogs if "pcmk_host_list" in params]
             if not lists or any(name.lower() in re.split(r"[,;\s]+", text.lower()) for text in lists):
-                self.ctx.emit(TellWatchdogTimeout(name, self.ctx.options.watchdog_timeout))
+                self.ctx.emit(SendWatchdogTimeout(name, self.ctx.options.watchdog_timeout))
 
         path = "/cib/configuration[resources//*[@type='fence_watchdog']]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
@@ -156,16 +156,16 @@ class Hosting:
         def read(rc: int, history: etree._Element | None) -> None:
             found(not rc and history is not None and any(map(was_active, history.iter("lrm_resource"))))
 
-        self.ctx.cib("cib_query", f"//node_state[@uname={literal(name)}]/lrm", None, CallOption.XPATH, read)
+        self.ctx.cib("cib_query", f"//node_state[@uname={xpath_literal(name)}]/lrm", None, CallOption.XPATH, read)
 
     def dismiss(self, connection: Connection) -> None:
         """Request the remote node's shutdown on its behalf."""
-        self._ask_to_leave(connection.name)
+        self._request_shutdown(connection.name)
 
     def try_again(self) -> None:
         self._own.refresh_marker()
 
-    def _ask_to_leave(self, name: str) -> None:
+    def _request_shutdown(self, name: str) -> None:
         self.ctx.emit(AttrdUpdate(name, ((SHUTDOWN, str(int(self.ctx.epoch))),), remote=True))
 
     def went(self, connection: Connection, place: str) -> None:
@@ -176,7 +176,7 @@ class Hosting:
             return  # it is online: connected elsewhere, or a cluster node of that name
         self.ctx.emit(AttrdPurge(connection.name))
         self._delete(connection.name, "transient_attributes")
-        self._tell(connection.name, here=False, place=place)
+        self._broadcast_state(connection.name, here=False, place=place)
         self._write_state(connection.name, "remote_node_down", in_ccm="0")
 
     def no_machine(self, connection: Connection) -> None:
@@ -184,20 +184,20 @@ class Hosting:
         if self.ctx.peers.get(connection.name) is None:
             self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
 
-    def look_for(self, name: str, found: Callable[[Trace], None]) -> None:
+    def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
         """Look up a remote node in the CIB. The cache may be stale, as the removal of a lost node is not announced."""
-        node, bundle = literal(name), literal(name.rpartition("-")[0])
+        node, bundle = xpath_literal(name), xpath_literal(name.rpartition("-")[0])
         configured = (
             f"//primitive[@id={node}] | //nvpair[@name='remote-node' and @value={node}] | //bundle[@id={bundle}]"
         )
 
         def read(rc: int, output: etree._Element | None) -> None:
             if rc == Rc.ENXIO:
-                found(Trace.NONE)
+                found(CibPresence.NONE)
             elif rc or output is None or next(output.iter("primitive", "nvpair", "bundle"), None) is not None:
-                found(Trace.CONFIGURED)
+                found(CibPresence.CONFIGURED)
             else:
-                found(Trace.HISTORY)
+                found(CibPresence.HISTORY)
 
         path = f"{configured} | //lrm_resource[@id={node}]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
@@ -214,7 +214,7 @@ class Hosting:
         resource = self._own.state.resources.get(connection.name)
         if resource is not None:
             self._calls += 1
-            self._own.call_failed(resource, reason, self._calls)
+            self._own.mark_failed(resource, reason, self._calls)
 
     def answers_again(self, connection: Connection) -> None:
         known, remote = self._own.state.resources.get(connection.name), self.ctx.remote(connection.name)
@@ -239,7 +239,7 @@ class Hosting:
 
     # -- remote node state -----------------------------------------------------------------------------------
 
-    def _tell(self, name: str, *, here: bool, place: str) -> None:
+    def _broadcast_state(self, name: str, *, here: bool, place: str) -> None:
         """Broadcast that a remote node is connected at `place`, or has disconnected from there."""
         extra = {"id": name, "in_ccm": "true" if here else "false"}
         if here:
@@ -249,21 +249,21 @@ class Hosting:
         self._broadcast(extra)
 
     def _broadcast(self, extra: dict[str, str]) -> None:
-        self._heard(extra)
+        self._apply_state(extra)
         self.ctx.send(self.ctx.request(TASK, "crmd", "crmd", origin="hosting", extra=extra))
 
     def told(self, message: etree._Element) -> None:
         """Handle a controller's broadcast that a remote node came online or went offline."""
-        self._heard({str(key): str(value) for key, value in message.attrib.items()})
+        self._apply_state({str(key): str(value) for key, value in message.attrib.items()})
 
-    def _heard(self, attributes: Mapping[str, str]) -> None:
+    def _apply_state(self, attributes: Mapping[str, str]) -> None:
         if self.ctx.remotes.told(attributes, self.ctx.now):
             self._integrated(attributes["id"])
         known = self.ctx.remotes.get(attributes.get("id", ""))
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
-    def write_anew(self, then: Callable[[], None]) -> None:
+    def restore_histories(self, then: Callable[[], None]) -> None:
         """Rewrite the remote nodes' history entries that the CIB lost in a join, then call `then`.
 
         Disconnected nodes are skipped, because they are probed again on reconnection.
@@ -288,7 +288,7 @@ class Hosting:
             then()
 
     def _delete(self, name: str, what: str) -> None:
-        path = f"//node_state[@uname={literal(name)}]/{what}"
+        path = f"//node_state[@uname={xpath_literal(name)}]/{what}"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def _write_state(self, name: str, origin: str, **values: str) -> None:
@@ -307,7 +307,7 @@ class Hosting:
         etree.SubElement(block, "nvpair", id=f"nodes-{name}-standby", name="standby", value=value)
         self.ctx.cib("cib_modify", "nodes", nodes, CallOption.CAN_CREATE)
 
-    def maintained(self, message: etree._Element) -> None:
+    def handle_maintenance(self, message: etree._Element) -> None:
         """Record the DC's maintenance mode changes for the remote nodes hosted here."""
         request = payload(message)
         for node in request.iterfind("maintenance/node") if request is not None else ():
@@ -373,13 +373,13 @@ class Hosting:
         self.ctx.log("notice", f"{node} wants to shut down")
         if (connection := self.connection(node)) is not None:
             connection.leaves = True
-        self._ask_to_leave(node)
+        self._request_shutdown(node)
         self.ctx.emit(AnswerRemoteStop(node, wait=True))
 
     def fenced(self, node: str) -> None:
         """Close the connection to a fenced node instead of waiting for it to time out."""
         connection = self.connection(node)
-        if connection is not None and self.ctx.now - connection.since > NEWS:
+        if connection is not None and self.ctx.now - connection.since > FENCING_NOTICE_DELAY:
             connection.break_off("it was fenced")
 
     def timer(self, name: str) -> None:

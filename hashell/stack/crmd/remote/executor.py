@@ -19,7 +19,7 @@ from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import CancelOperation, ExecutorEffect, OnRemote
 from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
-from hashell.stack.crmd.executor.operations import Asker, NodeExecutor
+from hashell.stack.crmd.executor.operations import NodeExecutor, Requester
 
 _DROPPED = "Action was pending when executor connection was dropped"
 _NOT_CONNECTED = "Not connected to remote executor"
@@ -38,7 +38,7 @@ class RemoteExecutor(NodeExecutor):
         """Reset the resource state for a new connection."""
         self.state, self.connected = ExecutorState(), True
 
-    def begin_with(self, history: etree._Element | None) -> None:
+    def adopt_history(self, history: etree._Element | None) -> None:
         """Adopt the resources and recurring monitors in `history` after the connection migrated here."""
         for entry in history.iter("lrm_resource") if history is not None else ():
             resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
@@ -53,7 +53,7 @@ class RemoteExecutor(NodeExecutor):
             self.result(done)
 
     def hold_results(self) -> None:
-        """Buffer the results of the previous host's operations until `begin_with` is called."""
+        """Buffer the results of the previous host's operations until `adopt_history` is called."""
         self._early = []
 
     def result(self, done: Operation) -> None:
@@ -96,7 +96,7 @@ class RemoteExecutor(NodeExecutor):
             last = f"{resource.id}_last_0"
             if last not in resource.written and last not in there:
                 continue  # started by a previous host; a partial history would suppress the probe
-            ours = (each for id, each in resource.written.items() if _stands(id, each, resource))
+            ours = (each for id, each in resource.written.items() if _is_still_valid(id, each, resource))
             if records := [copy_tree(each) for each in ours if _is_newer(each, there.get(each.get("id")))]:
                 resources.append(resource.element())
                 resources[-1].extend(records)
@@ -108,7 +108,7 @@ class RemoteExecutor(NodeExecutor):
         elif isinstance(effect, CancelOperation):
             self.cancelled(effect.token, 0)  # it has ended with the connection
 
-    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+    def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
         if self.connected:
             super()._execute(target, op, asker)
             return
@@ -124,7 +124,7 @@ class RemoteExecutor(NodeExecutor):
             self._fetch(agent)
 
 
-def _stands(id: str, entry: etree._Element, resource: Resource) -> bool:
+def _is_still_valid(id: str, entry: etree._Element, resource: Resource) -> bool:
     if id == f"{resource.id}_last_failure_0":
         return resource.failed is not None
     return not integer_of(entry, "interval") or id in resource.recurring

@@ -5,11 +5,11 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.coverage.nodes import is_member
-from hashell.model.coverage.takeover import starting
+from hashell.model.coverage.takeover import starting_histories
 from hashell.model.document import CallOption
-from hashell.model.operation.history import forget_cured
+from hashell.model.operation.history import drop_resolved_failure
 from hashell.model.query import CibQuery
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
@@ -28,7 +28,7 @@ def drop_false_remotes(ctx: Context, cib: etree._Element) -> None:
         if agent_of(resource) == CONNECTION and name not in configured and ctx.peers.get(name) is not None:
             if parent is not None:
                 parent.remove(resource)
-            path = f"//lrm_resource[@id={literal(name)} and @type='remote']"
+            path = f"//lrm_resource[@id={xpath_literal(name)} and @type='remote']"
             ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
 
@@ -81,8 +81,8 @@ def record_takeovers(ctx: Context, taken_over: list[tuple[str, str]]) -> None:
 
     Pacemaker knows no fencing leases, and would move these resources if it became DC.
     """
-    for node, resource in taken_over if not ctx.peers.all_take_orders() else ():
-        path = f"//node_state[@id={literal(node)}]/lrm/lrm_resources/lrm_resource[@id={literal(resource)}]"
+    for node, resource in taken_over if not ctx.peers.all_support_plans() else ():
+        path = f"//node_state[@id={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource[@id={xpath_literal(resource)}]"
         ctx.cib("cib_delete", path, None, CallOption.XPATH)
 
 
@@ -92,9 +92,9 @@ def hide_recovered_failures(cib: etree._Element) -> None:
     Failures of remote connections stay, because they determine the state of the remote node.
     """
     for state in cib.iterfind("status/node_state"):
-        for history in starting(state):
+        for history in starting_histories(state):
             if agent_of(history) != CONNECTION:
-                forget_cured(history)
+                drop_resolved_failure(history)
 
 
 def nodes_with_maintenance(cib: etree._Element) -> set[str]:

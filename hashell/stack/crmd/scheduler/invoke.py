@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.document import taken_out
+from hashell.model.document import move_to_new_document
 from hashell.model.waits import WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
@@ -156,7 +156,7 @@ class Scheduling:
         if delay := self._wait_for_merge(root):
             self._postpone(delay)
             return
-        cib = taken_out(root)
+        cib = move_to_new_document(root)
         self._prepare_input(cib)
         self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
         self._asked_at = self.ctx.now
@@ -178,7 +178,9 @@ class Scheduling:
         hide_recovered_failures(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
-        record_takeovers(self.ctx, self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.returning()))
+        record_takeovers(
+            self.ctx, self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.list_returning())
+        )
         self.te.holds.read(cib)
 
     def _postpone(self, delay: Delay) -> None:
@@ -190,18 +192,18 @@ class Scheduling:
         if reference != self._awaited or self.ctx.state is not State.PE:
             self.ctx.log("debug", f"ignored superseded scheduler reply {reference}")
             return
-        answer = self._usable(graph, source)
+        answer = self._unpack_graph(graph, source)
         if self._first is not None:  # without a reply, possibly dependent actions wait, but fencing does not
-            self._decided(Decision(self._first, answer))
+            self._accept_decision(Decision(self._first, answer))
         elif answer is None:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
         elif (question := self.te.holds.inherited.dependency_input(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
         else:
-            self._decided(Decision(answer))
+            self._accept_decision(Decision(answer))
 
-    def _usable(self, graph: etree._Element | None, source: str) -> Transition | None:
+    def _unpack_graph(self, graph: etree._Element | None, source: str) -> Transition | None:
         if graph is None:
             self.ctx.log("error", "the scheduler returned no transition graph; retrying")
             return None
@@ -211,7 +213,7 @@ class Scheduling:
             self.ctx.log("error", f"unusable transition graph: {error}")
             return None
 
-    def _decided(self, decision: Decision) -> None:
+    def _accept_decision(self, decision: Decision) -> None:
         self._first, self.te.counts.cost = None, self.ctx.now - self._asked_at
         if wait := self.standing.expected.put_off(decision.transition):
             self._postpone(self._pause(WaitReason.LEASE, wait))

@@ -13,9 +13,9 @@ import re
 from lxml import etree
 
 from hashell.model.document import copy_tree
-from hashell.model.nodekinds import inside
+from hashell.model.nodekinds import list_bundle_nodes
 from hashell.model.operation.history import was_active
-from hashell.stack.crmd.target_role import have_stopped
+from hashell.stack.crmd.target_role import force_stopped_role
 
 
 class Bundles:
@@ -31,13 +31,15 @@ class Bundles:
         if resources is None:
             return
         configured = {element.get("id", ""): copy_tree(element) for element in resources.iterchildren("bundle")}
-        removed = {id: known for id, known in self._known.items() if _ends(cib, known, configured.get(id))}
+        removed = {
+            id: known for id, known in self._known.items() if _has_active_orphans(cib, known, configured.get(id))
+        }
         self._known, self.stopping = configured | removed, bool(removed)
         for element in removed.values():
-            _put_back(resources, element)
+            _restore_stopped(resources, element)
 
 
-def parts_of(bundle: str) -> re.Pattern[str]:
+def compile_bundle_pattern(bundle: str) -> re.Pattern[str]:
     """Return a pattern for the ids of a bundle's implicit resources: connections, containers and IP addresses.
 
     Group 1 is the replica number, except for addresses.
@@ -45,12 +47,14 @@ def parts_of(bundle: str) -> re.Pattern[str]:
     return re.compile(rf"{re.escape(bundle)}-(?:(?:docker-|podman-|rkt-)?(\d+)|ip-.+)")
 
 
-def _ends(cib: etree._Element, known: etree._Element, now: etree._Element | None) -> bool:
+def _has_active_orphans(cib: etree._Element, known: etree._Element, now: etree._Element | None) -> bool:
     """Return whether a part of the bundle's old definition is active but missing from the current one."""
-    kept = 0 if now is None else len(list(inside(now)))
-    if now is not None and (known.find("network[@ip-range-start]") is None or kept >= len(list(inside(known)))):
+    kept = 0 if now is None else len(list(list_bundle_nodes(now)))
+    if now is not None and (
+        known.find("network[@ip-range-start]") is None or kept >= len(list(list_bundle_nodes(known)))
+    ):
         return False
-    part = parts_of(known.get("id", ""))
+    part = compile_bundle_pattern(known.get("id", ""))
     for entry in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource"):
         found = part.fullmatch(entry.get("id", ""))
         if found and int(found[1] or kept - 1) >= kept and was_active(entry):
@@ -58,12 +62,12 @@ def _ends(cib: etree._Element, known: etree._Element, now: etree._Element | None
     return False
 
 
-def _put_back(resources: etree._Element, bundle: etree._Element) -> None:
+def _restore_stopped(resources: etree._Element, bundle: etree._Element) -> None:
     """Add a stopped copy of the bundle, hiding resources that reuse its ids, such as its former primitive."""
     names = {element.get("id") for element in bundle.iter("bundle", "primitive")}
     for element in list(resources):
         if names & {each.get("id") for each in element.iter()}:
             resources.remove(element)
     stopped = copy_tree(bundle)
-    have_stopped(stopped)
+    force_stopped_role(stopped)
     resources.append(stopped)

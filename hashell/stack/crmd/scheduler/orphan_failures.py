@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.stack.crmd.scheduler.orphan_bundles import parts_of
+from hashell.stack.crmd.scheduler.orphan_bundles import compile_bundle_pattern
 
 _FAILURE = re.compile(r"(?:fail-count|last-failure)-([^#]+)#")
 
@@ -28,8 +28,8 @@ def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
             found.setdefault((state.get("uname") or "", failure[1]), []).append(pair)
     if not found:
         return
-    known = _known(cib)
-    bundles = [parts_of(one.get("id", "")) for one in cib.iterfind("configuration/resources//bundle")]
+    known = _collect_known_names(cib)
+    bundles = [compile_bundle_pattern(one.get("id", "")) for one in cib.iterfind("configuration/resources//bundle")]
     for (node, resource), pairs in found.items():
         name = resource.partition(":")[0]
         if name in known or any(parts.fullmatch(name) for parts in bundles):
@@ -40,7 +40,7 @@ def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
         yield node, resource
 
 
-def _known(cib: etree._Element) -> set[str]:
+def _collect_known_names(cib: etree._Element) -> set[str]:
     """Return the names of all configured primitives, guest nodes and resources with history."""
     resources = cib.iterfind("configuration/resources//primitive")
     guests = cib.iterfind("configuration/resources//nvpair[@name='remote-node']")

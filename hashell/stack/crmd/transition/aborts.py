@@ -1,6 +1,6 @@
 """Analysis of CIB changes for their effect on the running transition (docs/reference/daemons.md 3.9).
 
-`findings` lists a patchset's operation results and deleted history entries in order, up to the first change that aborts
+`analyze_diff` lists a patchset's operation results and deleted history entries in order, up to the first change that aborts
 the transition.
 """
 
@@ -22,7 +22,7 @@ _HISTORY_TAGS: Final = frozenset({"cib", "status", "node_state", "lrm", "lrm_res
 
 
 @dataclass(frozen=True, slots=True)
-class Reason:
+class AbortReason:
     """A CIB change that aborts the transition; `text` is the reason."""
 
     text: str
@@ -45,60 +45,60 @@ class Removed:
     key: str
 
 
-Finding = Reason | Result | Removed
+Finding = AbortReason | Result | Removed
 
 
-def findings(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
+def analyze_diff(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
     """Return the results and deletions in a v2 patchset, up to and including the first abort reason.
 
     `expected_down(node_id)` returns whether a node's departure is expected. `busy` means that actions are pending.
     """
     found: list[Finding] = []
     for change in diff.iterchildren("change"):
-        for finding in _of_change(change, expected_down, busy):
+        for finding in _analyze_change(change, expected_down, busy):
             found.append(finding)
-            if isinstance(finding, Reason):
+            if isinstance(finding, AbortReason):
                 return found
     return found
 
 
-def _of_change(change: etree._Element, expected_down: Callable[[str], bool], busy: bool) -> Iterator[Finding]:
+def _analyze_change(change: etree._Element, expected_down: Callable[[str], bool], busy: bool) -> Iterator[Finding]:
     operation, path = change.get("operation", ""), change.get("path", "")
     element = _element(change)
     tag = element.tag if element is not None else ""
     if operation == "move" and "/resources" not in path:
         return
     if "/cib/configuration" in path or (path == "/cib" and tag == "configuration"):
-        yield Reason("Configuration change")
+        yield AbortReason("Configuration change")
     elif "/tickets" in path or tag in ("tickets", "ticket_state"):
-        yield Reason("Ticket attribute change")
+        yield AbortReason("Ticket attribute change")
     elif "/transient_attributes[" in path or tag == "transient_attributes":
         if operation != "delete" or not expected_down(_match(_NODE, path)):
-            yield Reason("Transient attribute change")
+            yield AbortReason("Transient attribute change")
     elif operation == "delete":
-        yield from _of_delete(path, expected_down)
+        yield from _analyze_deletion(path, expected_down)
     elif tag in _HISTORY_TAGS and element is not None:
-        yield from _of_history(element, _match(_NODE, path), busy)
+        yield from _analyze_history(element, _match(_NODE, path), busy)
 
 
-def _of_delete(path: str, expected_down: Callable[[str], bool]) -> Iterator[Finding]:
+def _analyze_deletion(path: str, expected_down: Callable[[str], bool]) -> Iterator[Finding]:
     node_id = _match(_NODE, path)
     if "/lrm_rsc_op[" in path:
         yield Removed(node_id, _match(_RESOURCE, path), _match(_OPERATION, path))
     elif ("/lrm[" in path or "/node_state[" in path) and not expected_down(node_id):
-        yield Reason("Resource operation removal")
+        yield AbortReason("Resource operation removal")
 
 
-def _of_history(element: etree._Element, node_id: str, busy: bool) -> Iterator[Finding]:
+def _analyze_history(element: etree._Element, node_id: str, busy: bool) -> Iterator[Finding]:
     resources = [element] if element.tag == "lrm_resource" else list(element.iter("lrm_resource"))
     if len(resources) > 1 and not busy:
-        yield Reason("History refresh")
+        yield AbortReason("History refresh")
         return
     for record in element.iter("lrm_rsc_op"):
         owner = next((a.get("id", "") for a in record.iterancestors("node_state")), node_id)
         yield Result(owner, record)
     if element.tag in ("cib", "status", "node_state") and next(element.iter("transient_attributes"), None) is not None:
-        yield Reason("Transient attribute change")
+        yield AbortReason("Transient attribute change")
 
 
 def _element(change: etree._Element) -> etree._Element | None:
@@ -114,7 +114,7 @@ def _match(pattern: re.Pattern[str], path: str) -> str:
     return match.group(1) if match else ""
 
 
-def forgotten(diff: etree._Element, node_ids: Collection[str]) -> bool:
+def removes_nodes(diff: etree._Element, node_ids: Collection[str]) -> bool:
     """Return whether the diff deletes the `<node>` or `<node_state>` of any of these nodes."""
     removed = [c.get("path", "") for c in diff.iterchildren("change") if c.get("operation") == "delete"]
     found = filter(None, map(_ENTRY.fullmatch, removed))
@@ -128,7 +128,7 @@ def wipes_attributes(diff: etree._Element, node_id: str) -> bool:
     return any(c.get("operation") == "delete" and c.get("path") in wholes for c in diff.iterchildren("change"))
 
 
-def brings_attributes(diff: etree._Element, node_id: str) -> bool:
+def creates_attributes(diff: etree._Element, node_id: str) -> bool:
     """Return whether the diff creates transient attributes for a node."""
     for change in diff.iterchildren("change"):
         path, element = change.get("path", ""), _element(change)

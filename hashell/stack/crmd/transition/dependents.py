@@ -12,13 +12,13 @@ from collections.abc import Collection, Iterable, Iterator
 from lxml import etree
 
 from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.goingdown import locate
-from hashell.model.coverage.takeover import call_done
+from hashell.model.coverage.goingdown import add_location_constraint
+from hashell.model.coverage.takeover import rewrite_as_succeeded
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active, was_promoted
-from hashell.model.operation.unfinished import Unfinished, unfinished
-from hashell.model.xmltext import literal
+from hashell.model.operation.unfinished import UnfinishedOperation, find_unfinished_operations
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 Place = tuple[str, str]  # a node name and a resource's history id
@@ -30,7 +30,7 @@ _HIDDEN_TIES = etree.XPath(
 )
 
 
-def doubtful(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
+def find_possible_dependents(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
     """Return the actions of other resources that may depend on the stopping ones in `going`.
 
     Unrelated resources are excluded, because load balancing alone could move them in the second run. The meaning of
@@ -51,41 +51,41 @@ def doubtful(question: etree._Element, graph: Transition, going: Collection[Plac
     return [action for action in changes if not (all(grounds) and is_free(action))]
 
 
-def without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
+def build_input_without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
     """Return a copy of the scheduler input for `graph` in which the `going` resources are stopped or demoted.
 
     A promotion or migration in progress is treated as never completing.
     """
     cib = copy_tree(question)
-    over = [one for one in unfinished(cib) if (one.node, one.resource) in going]
+    over = [one for one in find_unfinished_operations(cib) if (one.node, one.resource) in going]
     for one in over:
-        call_done(one.history, "demote" if one.is_of_role else "stop")
+        rewrite_as_succeeded(one.history, "demote" if one.is_role_change else "stop")
     nodes = [state.get("uname", "") for state in cib.iterfind("status/node_state")]
     for one in over:
         others = set(_other_places(cib, graph, one)) - {one.node}
         for node in (node for node in nodes if node not in others):
-            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.is_of_role)
+            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.is_role_change)
     for action in graph.actions.values():
         if action.is_change and action.task in (*_BEGINS, "promote"):
             _locate(cib, (action.node, action.resource_id), "INFINITY", promoted=action.task == "promote")
     return cib
 
 
-def missing_in(second: Transition, changes: Iterable[Action]) -> list[Action]:
+def find_missing_actions(second: Transition, changes: Iterable[Action]) -> list[Action]:
     """Return the actions in `changes` that the second graph lacks."""
-    sound = {_deed(action) for action in second.actions.values() if action.is_change}
-    return [action for action in changes if _deed(action) not in sound]
+    sound = {_action_identity(action) for action in second.actions.values() if action.is_change}
+    return [action for action in changes if _action_identity(action) not in sound]
 
 
-def _deed(action: Action) -> tuple[str, str, str]:
+def _action_identity(action: Action) -> tuple[str, str, str]:
     """Identify an action across scheduler runs. Its key is unsuitable, as anonymous clones are renumbered."""
     return action.node, action.resource_id, action.task
 
 
-def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> Iterator[str]:
+def _other_places(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
     """Yield the nodes on which an instance has, or will get, the role that `one` is losing."""
-    has_role, gives_role = (was_promoted, ("promote",)) if one.is_of_role else (was_active, _BEGINS)
-    for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(one.resource)}]"):
+    has_role, gives_role = (was_promoted, ("promote",)) if one.is_role_change else (was_active, _BEGINS)
+    for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(one.resource)}]"):
         if has_role(history):
             yield next(history.iterancestors("node_state")).get("uname", "")
     for action in graph.actions.values():
@@ -95,4 +95,6 @@ def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> It
 
 def _locate(cib: etree._Element, place: Place, score: str, *, promoted: bool) -> None:
     for constraints in cib.iterfind("configuration/constraints"):
-        locate(constraints, f"cross-check.{len(constraints)}", place[1], place[0], score, promoted=promoted)
+        add_location_constraint(
+            constraints, f"cross-check.{len(constraints)}", place[1], place[0], score, promoted=promoted
+        )

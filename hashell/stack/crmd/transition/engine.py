@@ -15,7 +15,7 @@ from hashell.model.events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.scores import INFINITY
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.fsa import State
@@ -26,7 +26,7 @@ from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.promotions import probe_first
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
-from hashell.stack.crmd.transition.remote_probes import go_ahead
+from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
 from hashell.stack.effects import CancelTimer, SetTimer
@@ -82,10 +82,10 @@ class TransitionEngine:
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
-        go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
+        relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         probe_first(graph)
-        graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
-        for action in self.slow_remotes.among(graph):
+        graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
+        for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
         for action, cause in self.holds.of(graph, second):
@@ -153,24 +153,24 @@ class TransitionEngine:
         if self._advancing or self.graph.complete or self.ctx.held:
             return
         if self._remote_batch.complete:
-            self._take_in()
+            self._abort_for_new_remotes()
         self._advancing = True
         graph = self.graph
         graph.batch_limit = self.throttle.batch_limit(self._limit, len(self.ctx.peers.active()))
         fired = True
         while fired:
             fired = False
-            for synapse in graph.ready(self._allowed):
+            for synapse in graph.ready(self._may_fire):
                 fired = True
                 for action in synapse.actions:
                     self._fire(action)
         self._advancing = False
-        if not graph.complete and not self._awaits():
+        if not graph.complete and not self._awaits_results():
             if self._remote_batch.waiting:
-                self._take_in()
-            self._completed()
+                self._abort_for_new_remotes()
+            self._complete_transition()
 
-    def _awaits(self) -> bool:
+    def _awaits_results(self) -> bool:
         """Return whether the transition must stay open for an outstanding result.
 
         Fencing does not delay a newer transition, which attaches to the same request: unrelated resources may need
@@ -195,19 +195,19 @@ class TransitionEngine:
         """Return whether probes are outstanding on the node, whose shutdown could leave unknown resources running."""
         return any(a.is_probe and not a.confirmed and a.node == node for a in self.graph.actions.values())
 
-    def _allowed(self, action: Action) -> bool:
+    def _may_fire(self, action: Action) -> bool:
         if action.task == "do_shutdown" and self._has_pending_probes(action.node):
             return False
         if action.task == "start" and action.resource_id in self._unstarted:
             return False
         return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
 
-    def _completed(self) -> None:
+    def _complete_transition(self) -> None:
         graph = self.graph
         self._drop_timers()
         graph.complete = True
         incomplete = len(graph.incomplete())
-        foreseen = graph.put_off or graph.unawaited or self.slow_remotes.among(graph)
+        foreseen = graph.put_off or graph.unawaited or self.slow_remotes.find_repeated_starts(graph)
         if incomplete and graph.abort_priority <= 0 and not foreseen:
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
@@ -237,14 +237,14 @@ class TransitionEngine:
     def _fire(self, action: Action) -> None:
         self.graph.execute(action)
         if action.kind == "pseudo_event":
-            self._mark(action)
+            self._fire_pseudo_action(action)
             self.graph.confirm(action)
         elif action.kind == "crm_event":
             self._fire_cluster(action)
         else:
             self._fire_resource(action)
 
-    def _mark(self, action: Action) -> None:
+    def _fire_pseudo_action(self, action: Action) -> None:
         """Carry out the two pseudo-actions that have effects: guest node fencing and remote node maintenance."""
         if action.task == "stonith":
             self.fenced(action.node)  # a guest node: erasing its history must not abort its recovery
@@ -278,7 +278,7 @@ class TransitionEngine:
             self._delete_history(action)
             return
         if action.task == "clear_failcount":
-            self.counts.cleared(action.node_id, action.resource_id, self.ctx.now)
+            self.counts.expect_deletion(action.node_id, action.resource_id, self.ctx.now)
         system = "crmd"
         request = _with_key(action.element, self._key(action))
         message = self._invocation(action.task, system, action, request)
@@ -297,7 +297,7 @@ class TransitionEngine:
     def _delete_history(self, action: Action) -> None:
         resource = action.resource
         if resource is not None:
-            state, name = literal(action.node), literal(resource.get("id", ""))
+            state, name = xpath_literal(action.node), xpath_literal(resource.get("id", ""))
             path = f"//node_state[@uname={state}]/lrm/lrm_resources/lrm_resource[@id={name}]"
             self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
         self.confirm(action)
@@ -384,7 +384,7 @@ class TransitionEngine:
     def check_remote_batch(self) -> None:
         """Recompute for the connected remote nodes if the other connections make no progress."""
         if not self.graph.complete and self._remote_batch.stuck():
-            self._take_in()
+            self._abort_for_new_remotes()
             self.advance()
 
     def check_slow_remotes(self) -> None:
@@ -394,7 +394,7 @@ class TransitionEngine:
                 self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes are not responding")
             self.advance()
 
-    def _take_in(self) -> None:
+    def _abort_for_new_remotes(self) -> None:
         """Abort the transition so that the next one includes the newly connected remote nodes."""
         if self.graph.abort_priority < INFINITY:
             self.ctx.log("notice", f"transition {self.graph.id} aborted: {_INTEGRATED}")

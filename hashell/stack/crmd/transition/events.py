@@ -9,13 +9,13 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import TransitionKey, effective_rc
-from hashell.model.operation.history import STANDING
+from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.operation.unfinished import AT_JOIN
 from hashell.model.values import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.operations import DIRECT, NOT_YET
-from hashell.stack.crmd.transition.aborts import Finding, Reason, Removed, Result
+from hashell.stack.crmd.transition.aborts import AbortReason, Finding, Removed, Result
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.wire.pacemaker.envelope import payload
@@ -48,21 +48,21 @@ class Results:
         if key.uuid != self.te.uuid:
             if not _is_copy(element):
                 self._count_failure(node_id, element, key)
-            if not self._comes_again(node_id, element, key, rc):
+            if not self._will_be_reported_again(node_id, element, key, rc):
                 self.te.restart("Foreign event")
             return
         action = self.te.graph.actions.get(key.action) if key.transition == self.te.graph.id else None
         if action is not None and action.id in self.te.graph.unawaited:
             action = None
         if action is None or action.confirmed or self.te.graph.complete:
-            self._late(node_id, element, key, status, known=action)
+            self._handle_late_result(node_id, element, key, status, known=action)
             return
-        self._matched(action, node_id, element, key, rc)
+        self._handle_action_result(action, node_id, element, key, rc)
 
-    def _comes_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
+    def _will_be_reported_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
         """Return whether this is a successful failover start that the node will report again for our own action."""
         return (
-            key.uuid == STANDING
+            key.uuid == FAILOVER_PLAN_UUID
             and effective_rc(rc) == key.target_rc
             and not self.te.graph.complete
             and any(
@@ -71,11 +71,13 @@ class Results:
             )
         )
 
-    def _matched(self, action: Action, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> None:
+    def _handle_action_result(
+        self, action: Action, node_id: str, element: etree._Element, key: TransitionKey, rc: int
+    ) -> None:
         self.te.confirm(action)
         if integer(element.get("op-status"), ExecStatus.UNKNOWN) == ExecStatus.INVALID:
             if element.get("exit-reason") == NOT_YET:
-                self._put_off(action)
+                self._postpone_start(action)
                 return
             self.te.graph.refused = True
         # `on-fail=ignore` does not apply to a probe's finding, which invalidates the transition's assumptions.
@@ -94,7 +96,7 @@ class Results:
         self._count_failure(node_id, element, key, ignored=ignored)
         self.te.advance()
 
-    def _put_off(self, action: Action) -> None:
+    def _postpone_start(self, action: Action) -> None:
         """Postpone a refused start and its dependents only. A full abort each time would starve long transitions."""
         self.te.graph.put_off = True
         self.te.graph.fail(action)
@@ -108,7 +110,7 @@ class Results:
         elif action.task != "stop":
             self.te.failing.discard(action.resource_id)
 
-    def _late(
+    def _handle_late_result(
         self, node_id: str, element: etree._Element, key: TransitionKey, status: int, known: Action | None = None
     ) -> None:
         interval = integer(element.get("interval"), 0)
@@ -136,7 +138,7 @@ class Results:
     def take(self, found: list[Finding]) -> None:
         """Process the results, deletions and abort reasons found in a CIB diff."""
         for finding in found:
-            if isinstance(finding, Reason):
+            if isinstance(finding, AbortReason):
                 self.te.restart(finding.text)
             elif isinstance(finding, Result):
                 self.record(finding.node_id, finding.record)

@@ -34,13 +34,13 @@ class PendingFailCounts:
     def decided(self, cib: etree._Element) -> None:
         """Record the fail counts in the scheduler input."""
         self._there = [
-            (state.get("id") or "", pair.get("name") or "", _place(pair))
+            (state.get("id") or "", pair.get("name") or "", _patchset_path(pair))
             for state in cib.iterfind("status/node_state")
             for pair in state.iterfind("transient_attributes/instance_attributes/nvpair")
             if (pair.get("name") or "").startswith("fail-count-")
         ]
 
-    def cleared(self, node_id: str, resource: str, now: float) -> None:
+    def expect_deletion(self, node_id: str, resource: str, now: float) -> None:
         """Await the deletion of a resource's fail counts on a node."""
         for node, name, place in self._there:
             if node == node_id and name.startswith(f"fail-count-{resource}#"):
@@ -72,7 +72,7 @@ class PendingFailCounts:
         return left if self._coming else _LEAST if self._leaving else 0.0
 
 
-def _place(element: etree._Element) -> str:
+def _patchset_path(element: etree._Element) -> str:
     """Return an element's path in the form that CIB patchsets use."""
     steps = [element, *element.iterancestors()]
     return "".join(f"/{e.tag}" + (f"[@id='{e.get('id')}']" if e.get("id") else "") for e in reversed(steps))

@@ -20,7 +20,7 @@ from hashell.model.query.agents import read_agent
 from hashell.model.scores import INFINITY, score
 from hashell.model.values import integer, integer_of, scan_integer
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
-from hashell.stack.crmd.options import seconds
+from hashell.stack.crmd.options import parse_seconds
 from hashell.stack.crmd.transition.ready_queue import Lane, ReadyQueue
 
 
@@ -105,12 +105,12 @@ class Action:
         return self.task == "stonith" and self.fencing != "on"
 
     @property
-    def is_weighed(self) -> bool:
+    def counts_toward_limit(self) -> bool:
         """Whether the action counts towards `batch-limit`. Fencing and fence devices must not delay resources."""
         return self.task != "stonith" and not self.is_fence_device
 
     @property
-    def burdened(self) -> tuple[str, ...]:
+    def charged_nodes(self) -> tuple[str, ...]:
         """The nodes whose job limit the action counts against: its own node, or both ends of a migration.
 
         A remote node's connection host only forwards the request and is not included.
@@ -180,7 +180,9 @@ class Synapse:
     def lane(self) -> Lane:
         """The queue key shared by all synapses that are subject to the same job limits."""
         return tuple(
-            (a.counted_as, *a.burdened) if a.kind == "rsc_op" and not a.is_migration else (a.task, *a.burdened)
+            (a.counted_as, *a.charged_nodes)
+            if a.kind == "rsc_op" and not a.is_migration
+            else (a.task, *a.charged_nodes)
             for a in self.actions
         )
 
@@ -221,7 +223,7 @@ class Transition:
         self._synapses = {a.id: s for s in self.synapses for a in s.actions}
         self.actions = {a.id: a for s in self.synapses for a in s.actions}
         self.charges, self._pending = {}, {}
-        self._line_up()
+        self._index_synapses()
 
     @classmethod
     def empty(cls) -> Transition:
@@ -255,7 +257,7 @@ class Transition:
         if completion > self.completion:
             self.completion, self.abort_reason = completion, reason
 
-    def put_in_order(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
+    def prioritize(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
         """Sort the synapses: `urgent` starts, ordinary actions, monitors and fence devices, then `failing` resources.
 
         Overloaded nodes run one action at a time. The next service then matters more than a recurring monitor, or a
@@ -271,9 +273,9 @@ class Transition:
             return int(any(action.interval_ms or action.is_fence_device for action in synapse.actions))
 
         self.synapses.sort(key=turn)
-        self._line_up()
+        self._index_synapses()
 
-    def _line_up(self) -> None:
+    def _index_synapses(self) -> None:
         """Count each synapse's inputs, and queue the synapses that have none."""
         self._waiting, self._queue, self._marks = {}, ReadyQueue(), deque()
         for place, synapse in enumerate(self.synapses):
@@ -295,22 +297,22 @@ class Transition:
         Fencing is exempt from the batch limit. Pseudo-actions fire first, because they may unblock an action that is
         sorted before the ready ones.
         """
-        yield from self._reached()
-        full = self._full()
+        yield from self._fire_pseudo_synapses()
+        full = self._is_batch_full()
         for place in self._queue.walk():
             synapse = self.synapses[place]
             if self._never_fires(synapse):
                 self._queue.take()
-            elif not (full and any(a.is_weighed for a in synapse.actions)) and all(
+            elif not (full and any(a.counts_toward_limit for a in synapse.actions)) and all(
                 allowed(a) for a in synapse.actions if a.kind != "pseudo_event"
             ):
                 self._queue.take()
                 synapse.executed = True
                 yield synapse
-                yield from self._reached()
-                full = self._full()
+                yield from self._fire_pseudo_synapses()
+                full = self._is_batch_full()
 
-    def _reached(self) -> Iterator[Synapse]:
+    def _fire_pseudo_synapses(self) -> Iterator[Synapse]:
         """Yield the ready synapses that have only pseudo-actions, including those unblocked along the way."""
         while self._marks:
             synapse = self._marks.popleft()
@@ -318,8 +320,8 @@ class Transition:
                 synapse.executed = True
                 yield synapse
 
-    def _full(self) -> bool:
-        return 0 < self.batch_limit <= sum(a.is_weighed for a in self._pending.values())
+    def _is_batch_full(self) -> bool:
+        return 0 < self.batch_limit <= sum(a.counts_toward_limit for a in self._pending.values())
 
     def _never_fires(self, synapse: Synapse) -> bool:
         """Return whether a ready synapse is to be skipped: already handled, held back, aborted or after a failure."""
@@ -335,7 +337,7 @@ class Transition:
         if not action.confirmed:
             self._pending[action.id] = action
             if action.kind == "rsc_op":
-                for node in action.burdened:
+                for node in action.charged_nodes:
                     self.charges.setdefault(node, {})[action.id] = action
 
     def confirm(self, action: Action) -> None:
@@ -344,7 +346,7 @@ class Transition:
             return
         action.confirmed = True
         if self._pending.pop(action.id, None) and action.kind == "rsc_op":
-            for node in action.burdened:
+            for node in action.charged_nodes:
                 self.charges[node].pop(action.id, None)
         for place in self._waiting.get(action.id, ()):
             synapse = self.synapses[place]
@@ -379,10 +381,10 @@ def unpack(element: etree._Element, source: str = "") -> Transition:
         raise GraphError(f"transition_graph has no usable transition_id ({element.get('transition_id')!r})")
     return Transition(
         number,
-        [_synapse(child) for child in element.iterchildren("synapse")],
+        [_parse_synapse(child) for child in element.iterchildren("synapse")],
         source=source,
-        cluster_delay=seconds(element.get("cluster-delay"), 60),
-        stonith_timeout=seconds(element.get("fencing-timeout") or element.get("stonith-timeout"), 60),
+        cluster_delay=parse_seconds(element.get("cluster-delay"), 60),
+        stonith_timeout=parse_seconds(element.get("fencing-timeout") or element.get("stonith-timeout"), 60),
         batch_limit=score(element.get("batch-limit"), 0),
         migration_limit=score(element.get("migration-limit"), -1),
         failed_start_offset=element.get("failed-start-offset", "INFINITY"),
@@ -391,13 +393,13 @@ def unpack(element: etree._Element, source: str = "") -> Transition:
     )
 
 
-def _synapse(element: etree._Element) -> Synapse:
-    actions = [_action(a) for s in element.iterchildren("action_set") for a in s if isinstance(a.tag, str)]
+def _parse_synapse(element: etree._Element) -> Synapse:
+    actions = [_parse_action(a) for s in element.iterchildren("action_set") for a in s if isinstance(a.tag, str)]
     inputs = [_action_id(a) for i in element.iterchildren("inputs") for t in i.iterchildren("trigger") for a in t]
     return Synapse(integer(element.get("id")), score(element.get("priority")), actions, tuple(inputs))
 
 
-def _action(element: etree._Element) -> Action:
+def _parse_action(element: etree._Element) -> Action:
     if element.tag not in ("rsc_op", "pseudo_event", "crm_event"):
         raise GraphError(f"unknown kind of action {element.tag}")
     attributes = element.find("attributes")

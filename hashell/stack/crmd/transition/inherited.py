@@ -1,4 +1,4 @@
-"""Stops, migrations and role changes that were in flight when their node joined (`model.operation.unfinished`).
+"""Stops, migrations and role changes that were in flight when their node joined (`model.operation.find_unfinished_operations`).
 
 The DC holds back the actions of that resource on that node, and those that depend on it (`dependents.py`). The
 operation's result triggers a new transition.
@@ -15,11 +15,16 @@ from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.timeouts import Timeouts
-from hashell.model.operation.unfinished import unfinished
+from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.model.values import is_true
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.transition.dependents import Place, doubtful, missing_in, without
+from hashell.stack.crmd.transition.dependents import (
+    Place,
+    build_input_without,
+    find_missing_actions,
+    find_possible_dependents,
+)
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import CancelTimer, SetTimer
 
@@ -47,7 +52,7 @@ class InheritedOperations:
         before, self.operations, self._quorate = self.operations, {}, self._ctx.have_quorum
         if before:
             self._ctx.emit(CancelTimer(INHERITED_TIMER))
-        found = [one for one in unfinished(cib) if not one.counts_as_down]
+        found = [one for one in find_unfinished_operations(cib) if not one.counts_as_down]
         self._cib = copy_tree(cib) if found else None
         if not found:
             return
@@ -63,26 +68,30 @@ class InheritedOperations:
         """Whether the last scheduler input contained an inherited operation."""
         return bool(self.operations)
 
-    def _left(self) -> dict[Place, float]:
+    def _remaining_seconds(self) -> dict[Place, float]:
         """Return the seconds until each result is overdue. Overdue results are presumed lost and omitted."""
         left = {key: operation.period.deadline - self._ctx.now for key, operation in self.operations.items()}
         return {key: seconds for key, seconds in left.items() if seconds > 0}
 
     def dependency_input(self, graph: Transition) -> etree._Element | None:
         """Return the input of a second scheduler run that identifies dependent actions, or None if not needed."""
-        left = self._left()
-        if self._cib is None or not left or not doubtful(self._cib, graph, left):
+        left = self._remaining_seconds()
+        if self._cib is None or not left or not find_possible_dependents(self._cib, graph, left):
             return None
-        return without(self._cib, graph, left)
+        return build_input_without(self._cib, graph, left)
 
     def hold(self, graph: Transition, second: Transition | None) -> list[Action]:
         """Return the actions to hold back. Without the `second` graph, these are all that might be dependent."""
-        left = self._left()
+        left = self._remaining_seconds()
         if self._cib is None or not left:
             return []
         self._ctx.emit(SetTimer(INHERITED_TIMER, min(left.values())))
-        own = [action for action in graph.actions.values() if _place(action) in left and _needs_no_dc(action)]
-        return own + missing_in(second or Transition.empty(), doubtful(self._cib, graph, left))
+        own = [
+            action for action in graph.actions.values() if _place(action) in left and _may_outlive_transition(action)
+        ]
+        return own + find_missing_actions(
+            second or Transition.empty(), find_possible_dependents(self._cib, graph, left)
+        )
 
     def stops_reported_at_join(self, graph: Transition) -> list[Action]:
         """Return the running stops, caused by quorum loss, that their nodes will report when they join.
@@ -94,7 +103,7 @@ class InheritedOperations:
         return [
             action
             for action in graph.pending()
-            if action.task == "stop" and action.node in names and _needs_no_dc(action)
+            if action.task == "stop" and action.node in names and _may_outlive_transition(action)
         ]
 
 
@@ -102,7 +111,7 @@ def _place(action: Action) -> Place:
     return action.node, action.resource_id
 
 
-def _needs_no_dc(action: Action) -> bool:
+def _may_outlive_transition(action: Action) -> bool:
     """Return whether the action may outlive its transition, which it may not if clone notifications must follow."""
     notifies = action.task == "notify" or is_true(action.attributes.get("CRM_meta_notify"))
     return action.kind == "rsc_op" and (action.task in ("monitor", "start", "promote") or not notifies)

@@ -13,7 +13,7 @@ from hashell.model.waits import Expiry, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.inherited import InheritedOperations
-from hashell.stack.crmd.transition.premature_stops import failures, premature
+from hashell.stack.crmd.transition.premature_stops import find_failed_resources, find_premature_stops
 from hashell.stack.crmd.transition.promotions import PendingNode, find_pending_nodes, unsafe_promotions
 
 
@@ -42,7 +42,7 @@ class Interlocks:
         """Collect the inherited operations, pending nodes and failures from the scheduler input."""
         self.inherited.read(cib)
         self._pending_nodes = find_pending_nodes(cib)
-        self._failed = failures(cib) if self._pending_nodes or self.inherited.found else set()
+        self._failed = find_failed_resources(cib) if self._pending_nodes or self.inherited.found else set()
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return each action to hold back with the event it waits for, and record the causes in `current`.
@@ -59,7 +59,7 @@ class Interlocks:
         names = " and ".join(node.name for node in self._pending_nodes)
         joining = f"{names} to join or leave the cluster, as the resource may be promoted there"
         held += [(action, joining) for action in unsafe_promotions(graph, self._pending_nodes)]
-        ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
+        ends = find_premature_stops(graph, [action for action, _ in held], self._failed) if held else ()
         return held + [(action, "the held start or promotion that replaces it") for action in ends]
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.coverage.chains import reached
+from hashell.model.coverage.chains import find_reachable
 from hashell.model.coverage.nodes import is_joining
 from hashell.model.ids import base_name
 from hashell.model.operation.history import may_be_promoted, was_active
@@ -65,7 +65,7 @@ def probe_first(graph: Transition) -> None:
     for synapse in promotions:
         promotion = synapse.actions[0]
         wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
-        later = reached([promotion.id], followers) if wanted else set()
+        later = find_reachable([promotion.id], followers) if wanted else set()
         for number in (number for number in wanted if number not in later and number not in synapse.inputs):
             synapse.inputs += (number,)
             followers.setdefault(number, []).append(promotion.id)

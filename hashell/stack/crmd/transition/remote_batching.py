@@ -35,9 +35,9 @@ class RemoteBatch:
         self._names[node.lower()] = None
         if first:
             self._since = self._ctx.now
-            self._look_again()
+            self._check_progress()
 
-    def _look_again(self) -> None:
+    def _check_progress(self) -> None:
         self._steps = [step for step in self._steps if not step.confirmed]
         self._left = len(self._steps)
         if self._left:
@@ -57,7 +57,7 @@ class RemoteBatch:
     def stuck(self) -> bool:
         """Return whether the batch has stalled or timed out, and restart its timer."""
         before = self._left
-        self._look_again()
+        self._check_progress()
         return self.waiting and (self._left >= before or self._ctx.now - self._since >= _LIMIT)
 
 

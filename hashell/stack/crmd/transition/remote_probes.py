@@ -16,14 +16,14 @@ from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 _PARTICULAR = ("CRM_meta_notify", "CRM_meta_globally_unique")
 
 
-def go_ahead(graph: Transition, nodes: int) -> None:
+def relax_probe_ordering(graph: Transition, nodes: int) -> None:
     """Remove clone starts' dependencies on probes of unconnected remote nodes; `nodes` is the total node count."""
     unreached = {action.resource_id.lower() for action in graph.actions.values() if action.connects}
     if not unreached:
         return
     begun = {(action.node.lower(), action.resource_id) for action in graph.actions.values() if action.task == "start"}
     events = {s.actions[0].id: s for s in graph.synapses if len(s.actions) == 1 and s.actions[0].kind == "pseudo_event"}
-    following = _following(graph)
+    following = _index_followers(graph)
     parted: dict[int, dict[str, list[int]]] = {}  # the removed probes, by pseudo-action and node
     for event, synapse in events.items():
         if not _begins_clone(synapse.actions[0]):
@@ -33,7 +33,7 @@ def go_ahead(graph: Transition, nodes: int) -> None:
             before = events.get(number)
             if before is not None and before.actions[0].key == f"{clone}_stopped_0":
                 inputs += before.inputs  # a restart, whose stop waits for the same probes
-            elif before is None or not _goes_by_pairs(graph, before, event, following):
+            elif before is None or not _is_interleaved(graph, before, event, following):
                 inputs.append(number)
         room = integer(synapse.actions[0].attributes.get("CRM_meta_clone_max")) >= nodes
         needless = {}
@@ -49,7 +49,7 @@ def go_ahead(graph: Transition, nodes: int) -> None:
             parted.setdefault(event, {}).setdefault(node, []).append(number)
         if needless:
             synapse.inputs = tuple(dict.fromkeys(number for number in inputs if number not in needless))
-    for synapse, before_it in list(_after(graph, list(parted))) if parted else ():
+    for synapse, before_it in list(_iter_descendants(graph, list(parted))) if parted else ():
         node = synapse.actions[0].node.lower()
         if kept := [number for event in before_it for number in parted[event].get(node, ())]:
             synapse.inputs = tuple(dict.fromkeys([*synapse.inputs, *kept]))
@@ -64,7 +64,7 @@ def _begins_clone(event: Action) -> bool:
     )
 
 
-def _goes_by_pairs(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
+def _is_interleaved(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
     """Return whether two clones are interleaved: each start after `event` waits for its local input of `before`."""
     if before.actions[0].task != "running":
         return False
@@ -76,7 +76,7 @@ def _goes_by_pairs(graph: Transition, before: Synapse, event: int, following: di
     )
 
 
-def _following(graph: Transition) -> dict[int, list[int]]:
+def _index_followers(graph: Transition) -> dict[int, list[int]]:
     """Map each action id to the indexes of the synapses that wait for it."""
     following: dict[int, list[int]] = {}
     for place, synapse in enumerate(graph.synapses):
@@ -85,9 +85,9 @@ def _following(graph: Transition) -> dict[int, list[int]]:
     return following
 
 
-def _after(graph: Transition, events: list[int]) -> Iterator[tuple[Synapse, list[int]]]:
+def _iter_descendants(graph: Transition, events: list[int]) -> Iterator[tuple[Synapse, list[int]]]:
     """Yield each synapse that transitively follows any of `events`, with those events, in one pass over the graph."""
-    following = _following(graph)
+    following = _index_followers(graph)
     missing = [sum(number in graph.actions for number in synapse.inputs) for synapse in graph.synapses]
     marks = {event: 1 << bit for bit, event in enumerate(events)}
     seen = [0] * len(graph.synapses)  #: the events before each synapse, a bit for each

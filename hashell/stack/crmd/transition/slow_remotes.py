@@ -16,16 +16,16 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.values import integer_of
-from hashell.model.xmltext import literal
+from hashell.model.xmltext import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import CONTAINER
-from hashell.stack.crmd.target_role import have_stopped
+from hashell.stack.crmd.target_role import force_stopped_role
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "slow_remotes"
 # Seconds without progress after which connection starts are no longer awaited.
-_PATIENCE = 5.0
+_STALL_TIMEOUT = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class SlowRemotes:
         self._late.pop(action.resource_id, None)
         self._awaited = [start for start in self._awaited if not start.action.confirmed]
         if not self._awaited:
-            self._ctx.emit(SetTimer(TIMER, _PATIENCE))
+            self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
         node = self._ctx.remote(action.resource_id)
         self._awaited.append(_Start(action, key, self._ctx.now + seconds, node is not None and node.here))
 
@@ -80,10 +80,10 @@ class SlowRemotes:
             self._ctx.log("notice", f"no longer waiting for {names}; connection attempts continue in the background")
             return True
         if late:
-            self._ctx.emit(SetTimer(TIMER, _PATIENCE))
+            self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
         return False
 
-    def among(self, graph: Transition) -> list[Action]:
+    def find_repeated_starts(self, graph: Transition) -> list[Action]:
         """Return the actions of the graph that would repeat a late start."""
         return [action for action in graph.actions.values() if action.connects and action.resource_id in self._late]
 
@@ -101,10 +101,10 @@ class SlowRemotes:
             for history in histories:
                 for entry in history.iterfind("lrm_rsc_op"):
                     if integer_of(entry, "op-status") == ExecStatus.PENDING:
-                        _call_stopped(entry, name)
-            for element in cib.iterfind(f"configuration/resources//primitive[@id={literal(name)}]"):
+                        _rewrite_as_stop(entry, name)
+            for element in cib.iterfind(f"configuration/resources//primitive[@id={xpath_literal(name)}]"):
                 if self._is_empty(name):
-                    have_stopped(element)
+                    force_stopped_role(element)
 
     def _is_over(self, start: _Start, histories: list[etree._Element]) -> bool:
         node, host = self._ctx.remote(start.action.resource_id), self._ctx.peers.get(start.action.node)
@@ -119,11 +119,11 @@ class SlowRemotes:
 
 
 def _histories(cib: etree._Element, name: str, host: str) -> Iterator[etree._Element]:
-    path = f"status/node_state[@uname={literal(host)}]/lrm/lrm_resources/lrm_resource[@id={literal(name)}]"
+    path = f"status/node_state[@uname={xpath_literal(host)}]/lrm/lrm_resources/lrm_resource[@id={xpath_literal(name)}]"
     return cib.iterfind(path)
 
 
-def _call_stopped(entry: etree._Element, name: str) -> None:
+def _rewrite_as_stop(entry: etree._Element, name: str) -> None:
     entry.attrib.update(
         {
             "operation": "stop",

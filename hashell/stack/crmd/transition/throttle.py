@@ -57,7 +57,7 @@ class NodeLoad:
             return max(1, limit // 2)
         return max(1, limit // 4) if self.mode is Mode.MEDIUM else 1
 
-    def in_words(self) -> str:
+    def describe_limit(self) -> str:
         """Describe the job limit for the node's log, so that a throttled start does not appear to be lost."""
         if self.jobs() == self.limit:
             return f"this node runs up to {self.limit} operations in parallel"
@@ -67,7 +67,7 @@ class NodeLoad:
         )
 
 
-class OwnLoad:
+class LoadReporter:
     """Broadcasts this node's load level and job limit."""
 
     def __init__(self, context: Context) -> None:
@@ -79,10 +79,10 @@ class OwnLoad:
         """Resend the load at the next measurement, because a new DC may not have received it."""
         self._told = False
 
-    def measured(self, load: NodeLoad) -> None:
+    def report_load(self, load: NodeLoad) -> None:
         """Broadcast a load measurement, unless the peers already have the same one."""
         if load != self._load:
-            self.ctx.log("info" if load.jobs() == load.limit else "notice", load.in_words())
+            self.ctx.log("info" if load.jobs() == load.limit else "notice", load.describe_limit())
         elif self._told:
             return
         self._load, self._told = load, True
@@ -128,7 +128,7 @@ class Throttle:
         if action.kind != "rsc_op":
             return True
         kind = action.counted_as
-        for node in action.burdened:
+        for node in action.charged_nodes:
             jobs = [job for job in charges.get(node, {}).values() if job.counted_as == kind]
             if len(jobs) >= self.job_limit(node) * (_CONNECTIONS if kind == "connection" else 1):
                 return False

@@ -18,9 +18,9 @@ from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, Refused, Sy
 
 GROUP = b"hashell-token\0"
 CLIENT = (1 << 40) + 1  # internal CPG client id
-_ANSWER = 10.0  # seconds to wait for a member's announcement
+_ANNOUNCE_TIMEOUT = 10.0  # seconds to wait for a member's announcement
 _ABSENT = 2.0  # seconds; a longer absence is not a false alarm, because no token timeout would cover it
-_LONGEST = 1000
+_MAX_MESSAGE_BYTES = 1000
 
 
 class CommonToken:
@@ -67,7 +67,7 @@ class CommonToken:
     def tick(self, needed: int, alarms: int, now: float) -> None:
         """Announce this node's required timeout (ms) if it changed, and update the common one. Call periodically."""
         node, said = self.node, (needed, alarms)
-        if node.room() and not node.synchronising and said != self._said:
+        if node.has_room() and not node.synchronising and said != self._said:
             self._said = said
             data = json.dumps({"token_ms": needed, "alarms": alarms}).encode()
             try:
@@ -91,7 +91,7 @@ class CommonToken:
         together = {*totem.trans_memb_list, totem.me}
         self.told = {node: told for node, told in self.told.items() if node in together}
         self._said = None
-        self._young_until = now + _ANSWER
+        self._young_until = now + _ANNOUNCE_TIMEOUT
         if self._had_majority:
             self._majority_until = self.node.parted
         self._had_majority = 2 * len(totem.memb_list) > nodes
@@ -115,7 +115,7 @@ class CommonToken:
 def _decode(data: bytes) -> tuple[int, int] | None:
     """Parse an announcement into (timeout in ms, false alarm count), or return None if it is invalid."""
     try:
-        told = json.loads(data[:_LONGEST])
+        told = json.loads(data[:_MAX_MESSAGE_BYTES])
         needed, alarms = told["token_ms"], told["alarms"]
     except (ValueError, KeyError, TypeError, RecursionError):
         return None

@@ -18,7 +18,7 @@ _HOUR = 3600.0
 _DAY = 24  #: hours
 
 
-class Need:
+class TokenEstimator:
     """The requested token timeouts and false alarms of the last day, keyed by Unix hour so that they survive restarts.
 
     `file` is the timeout in corosync.conf, which applies for a day if there is no stored history.
@@ -26,41 +26,41 @@ class Need:
 
     def __init__(self, file: int, now: float, remembered: str = "") -> None:
         self._asked, self._alarms = _read(remembered)
-        self._forget(now)
+        self._expire(now)
         if not self._asked:
             self._asked[int(now // _HOUR)] = file
 
     def late(self, seconds: float, rotation: float, now: float) -> None:
         """Update the estimate from the recent scheduling latency and the token rotation time, both in seconds."""
-        self._ask(1000 * (_LATE * seconds + _ROUNDS * rotation), now)
+        self._request(1000 * (_LATE * seconds + _ROUNDS * rotation), now)
 
     def false_alarm(self, token: float, now: float) -> None:
         """Raise the estimate after this node was wrongly declared lost under a timeout of `token` seconds."""
-        self._forget(now)
+        self._expire(now)
         factor = _AGAIN if self._alarms else _ONCE
         hour = int(now // _HOUR)
         self._alarms[hour] = self._alarms.get(hour, 0) + 1
-        self._ask(1000 * token * factor, now)
+        self._request(1000 * token * factor, now)
 
     def milliseconds(self, now: float) -> int:
-        self._forget(now)
+        self._expire(now)
         return max(self._asked.values(), default=LEAST)
 
     def alarms(self, now: float) -> int:
         """Return how often this node was wrongly declared lost in the last day."""
-        self._forget(now)
+        self._expire(now)
         return sum(self._alarms.values())
 
     def text(self) -> str:
         """Serialize the history as JSON for storage."""
         return json.dumps({"asked": self._asked, "alarms": self._alarms})
 
-    def _ask(self, wanted: float, now: float) -> None:
+    def _request(self, wanted: float, now: float) -> None:
         hour = int(now // _HOUR)
         stepped = min(MOST, max(LEAST, ceil(wanted / _STEP - 1e-6) * _STEP))
         self._asked[hour] = max(stepped, self._asked.get(hour, 0))
 
-    def _forget(self, now: float) -> None:
+    def _expire(self, now: float) -> None:
         """Drop entries older than a day, and future entries left by a clock that was set back."""
         hour = int(now // _HOUR)
         for known in (self._asked, self._alarms):

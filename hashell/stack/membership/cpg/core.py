@@ -127,16 +127,16 @@ class Cpg:
         self._going[pid, group] = None
         self.send(m.ProcLeave(group, pid, reason).encode())
 
-    def _lives(self, pid: int, group: bytes) -> bool:
+    def _has_active_client(self, pid: int, group: bytes) -> bool:
         """Return whether a local client with this pid has joined the group or is joining it."""
         return any(
             (c.pid, c.group) == (pid, group) and c.state in (ClientState.JOIN_STARTED, ClientState.JOINED)
             for c in self.clients.values()
         )
 
-    def _contradict(self, pid: int, group: bytes) -> None:
+    def _retract_if_absent(self, pid: int, group: bytes) -> None:
         """Announce a leave if the ring lists a local process that is not actually in the group."""
-        if not self._lives(pid, group) and (pid, group) not in self._going:
+        if not self._has_active_client(pid, group) and (pid, group) not in self._going:
             self._send_leave(group, pid, Reason.PROCDOWN)
 
     def mcast(self, client: int, data: bytes) -> None:
@@ -182,14 +182,14 @@ class Cpg:
             insort(self.processes, process, key=lambda p: (p.nodeid, p.pid))
             self._confchg(change.group, (), (Address(nodeid, change.pid, Reason.JOIN),))
         if nodeid == self.me:
-            self._contradict(change.pid, change.group)
+            self._retract_if_absent(change.pid, change.group)
 
     def _procleave(self, nodeid: int, change: m.ProcLeave) -> None:
         process = Process(nodeid, change.pid, change.group)
         if nodeid == self.me:
             if (change.pid, change.group) in self._going:
                 del self._going[change.pid, change.group]
-            elif process in self.processes and self._lives(change.pid, change.group):
+            elif process in self.processes and self._has_active_client(change.pid, change.group):
                 # The leave is spurious: rejoin on the other nodes without notifying the client.
                 self.send(m.ProcJoin(change.group, change.pid, Reason.JOIN).encode())
                 return
@@ -269,7 +269,7 @@ class Cpg:
         self.ring = self._new_ring
         self._apply_downlist()
         self._apply_joinlists()
-        self._bury_zombies()
+        self._remove_zombies()
         self._joinlists = []
         clients = tuple(n for n, c in self.clients.items() if c.flags & FLAG_INITIAL_TOTEM_CONFCHG and c.state)
         if clients:
@@ -292,7 +292,7 @@ class Cpg:
         known = {(p.nodeid, p.pid, p.group) for p in self.processes}
         for nodeid, pid, group in sorted(set(self._joinlists)):
             if nodeid == self.me:
-                self._contradict(pid, group)
+                self._retract_if_absent(pid, group)
             elif (nodeid, pid, group) not in known:
                 self.processes.append(Process(nodeid, pid, group))
                 joined.setdefault(group, []).append(Address(nodeid, pid, Reason.NODEUP))
@@ -300,7 +300,7 @@ class Cpg:
         for group in sorted(joined):
             self._confchg(group, (), tuple(joined[group]))
 
-    def _bury_zombies(self) -> None:
+    def _remove_zombies(self) -> None:
         told = set(self._joinlists)
         dead = [
             place

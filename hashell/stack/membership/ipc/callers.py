@@ -16,10 +16,10 @@ from enum import IntEnum
 from hashell.settings import NodeSettings
 from hashell.stack.membership.cmap.core import Cmap
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.pacemaker.users import cluster_guests, cluster_ids
+from hashell.stack.wire.pacemaker.users import cluster_ids, create_user_quotas
 
 
-class Rank(IntEnum):
+class PrivilegeLevel(IntEnum):
     STRANGER = 0
     MEMBER = 1  #: of the cluster's group
     ADMITTED = 2  # listed under uidgid
@@ -34,7 +34,7 @@ class Callers:
 
     def __init__(self, settings: NodeSettings, cmap: Cmap) -> None:
         self._cmap = cmap
-        self.guests = cluster_guests(settings)
+        self.guests = create_user_quotas(settings)
         self.connected = self.gone = 0
         self._numbers = 0
         self._user, self._group = cluster_ids(settings)
@@ -54,14 +54,14 @@ class Callers:
         """Return 0 if the client may connect, otherwise EACCES."""
         return 0 if self.rank(who) else errno.EACCES
 
-    def rank(self, who: Credentials) -> Rank:
+    def rank(self, who: Credentials) -> PrivilegeLevel:
         if who.uid in (0, os.getuid(), self._user):
-            return Rank.CLUSTER
+            return PrivilegeLevel.CLUSTER
         if who.uid in self._named["uid"] or who.gid in self._named["gid"]:
-            return Rank.ADMITTED
+            return PrivilegeLevel.ADMITTED
         keys = [f"uidgid.uid.{who.uid}", f"uidgid.config.uid.{who.uid}", f"uidgid.config.gid.{who.gid}"]
         if who.gid != self._group:
             keys.append(f"uidgid.gid.{who.gid}")
         if any(self._cmap.number_of(key) for key in keys):
-            return Rank.ADMITTED
-        return Rank.MEMBER if who.gid == self._group else Rank.STRANGER
+            return PrivilegeLevel.ADMITTED
+        return PrivilegeLevel.MEMBER if who.gid == self._group else PrivilegeLevel.STRANGER

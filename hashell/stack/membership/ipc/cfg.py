@@ -41,10 +41,10 @@ class CfgService(Service):
             case cfg.TryShutdown():
                 host.perform(self.node.call(lambda: core.try_shutdown(client, request.flags)))
             case _:
-                self._plain(client, request)
+                self._handle_simple_request(client, request)
                 connection.respond(request.ack())
 
-    def _plain(self, client: int, request: Any) -> None:
+    def _handle_simple_request(self, client: int, request: Any) -> None:
         core = self.node.cfg
         match request:
             case cfg.KillNode():

@@ -76,14 +76,14 @@ class CmapService(Service):
             case cmap.Set():
                 name, kind, data = _text(request.name), request.kind, request.value
                 self.host.perform(self.node.call(lambda: store.set(name, kind, data)))
-                self._was_set(name)
+                self._run_key_trigger(name)
             case cmap.Delete():
                 self.host.perform(self.node.call(lambda: store.delete(_text(request.name))))
             case cmap.AdjustInt():
                 self.host.perform(self.node.call(lambda: store.adjust(_text(request.name), request.step)))
         connection.respond(request.ack())
 
-    def _was_set(self, name: str) -> None:
+    def _run_key_trigger(self, name: str) -> None:
         """Run the action that setting this key triggers, if any (docs/reference/totem.md 6.4)."""
         node, store = self.node, self.node.cmap
         if name == "quorum.cancel_wait_for_all" and store.number_of(name) and node.votes:

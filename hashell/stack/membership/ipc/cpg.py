@@ -51,11 +51,11 @@ class CpgService(Service):
         match request:
             case cpg.Mcast():
                 self.host.perform(node.call(lambda: node.cpg.mcast(client, request.data)))
-                self.balance()
+                self.update_flow_control()
             case cpg.PartialMcast():
                 effects = node.cpg_partial(client, request.data, request.total, request.kind, now)
                 self._confirm(connection, request, effects)
-                self.balance()
+                self.update_flow_control()
             case cpg.Join():
                 effects = node.cpg_join(client, request.group, request.pid, now, request.flags)
                 self._confirm(connection, request, effects)
@@ -80,12 +80,12 @@ class CpgService(Service):
         if not isinstance(request, cpg.Mcast):
             super().refuse(connection, request, code)
 
-    def balance(self) -> None:
+    def update_flow_control(self) -> None:
         """Enable flow control while the ring's send queue is full, and disable it when there is room."""
-        held = not self.node.room()
+        held = not self.node.has_room()
         if held != self.held:
             self.held = held
-            self.host.after_packet = self.balance if held else None
+            self.host.after_packet = self.update_flow_control if held else None
             for connection in list(self.connections.values()):
                 connection.set_flow_control(HOLD if held else 0)
 
@@ -124,4 +124,4 @@ class CpgService(Service):
         elif isinstance(effect, CpgTotemConfchg):
             self.tell(effect.clients, cpg.TotemConfchg(*effect.ring, effect.members))
         elif isinstance(effect, SyncState):
-            self.balance()
+            self.update_flow_control()

@@ -62,9 +62,9 @@ class QuorumService(Service):
         core = self.node.quorum
         if self._models.get(client) == quorum.MODEL_V1:
             self.tell((client,), quorum.NodelistEvent(core.ring[0], core.ring[1], core.members, (), ()))
-        self._verdict((client,), QuorumChanged(core.quorate, core.ring, core.members))
+        self._send_quorum_state((client,), QuorumChanged(core.quorate, core.ring, core.members))
 
-    def _verdict(self, clients: tuple[int, ...], event: QuorumChanged) -> None:
+    def _send_quorum_state(self, clients: tuple[int, ...], event: QuorumChanged) -> None:
         new = tuple(c for c in clients if self._models.get(c) == quorum.MODEL_V1)
         old = tuple(c for c in clients if c not in new)
         if old:
@@ -72,15 +72,15 @@ class QuorumService(Service):
         if new:
             self.tell(new, quorum.QuorumEvent(int(event.quorate), *event.ring, event.members))
 
-    def _following(self) -> tuple[int, ...]:
+    def _list_subscribers(self) -> tuple[int, ...]:
         wanted = quorum.TRACK_CHANGES | quorum.TRACK_CHANGES_ONLY
         return tuple(c for c, flags in self._tracks.items() if flags & wanted)
 
     def effect(self, effect: Effect) -> None:
         if isinstance(effect, QuorumChanged):
-            self._verdict(self._following(), effect)
+            self._send_quorum_state(self._list_subscribers(), effect)
         elif isinstance(effect, NodelistChanged):
-            clients = tuple(c for c in self._following() if self._models.get(c) == quorum.MODEL_V1)
+            clients = tuple(c for c in self._list_subscribers() if self._models.get(c) == quorum.MODEL_V1)
             if clients:
                 event = quorum.NodelistEvent(*effect.ring, effect.members, effect.joined, effect.left)
                 self.tell(clients, event)

@@ -9,11 +9,11 @@ from hashell.stack.effects import Effect
 from hashell.stack.faults import is_refused
 from hashell.stack.membership.effects import Refused
 from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers, Rank
-from hashell.stack.wire.access.table import line
-from hashell.stack.wire.access.verdicts import Verdict, judge
+from hashell.stack.membership.ipc.callers import Callers, PrivilegeLevel
+from hashell.stack.wire.access.table import find_access_entry
+from hashell.stack.wire.access.verdicts import Verdict, decide_access
 from hashell.stack.wire.corosync.layout import Codec, CodecError, CsError, Message, Request, plain_response
-from hashell.stack.wire.ipc.places import offered_kind, own_place
+from hashell.stack.wire.ipc.places import fallback_ipc_dir, offered_kind
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 
 BUFFER = 1 << 20
@@ -35,7 +35,7 @@ class Service:
         self.callers = callers
         self.node = host.node
         self.connections: dict[int, Connection] = {}
-        self._ranks: dict[int, Rank] = {}
+        self._ranks: dict[int, PrivilegeLevel] = {}
         self.server = IpcServer(
             host.settings.ipc_name(self.codec.service),
             on_connect=self._connect,
@@ -46,7 +46,7 @@ class Service:
             kind=offered_kind(host.settings),
             guests=callers.guests,
             held=host.settings.listeners.get(self.codec.service, -1),
-            own_place=str(own_place(host.settings)),
+            own_place=str(fallback_ipc_dir(host.settings)),
         )
 
     async def start(self) -> None:
@@ -101,7 +101,7 @@ class Service:
             connection.respond(plain_response(0, CsError.INVALID_PARAM))
             return
         try:
-            if not self._may(client, request):
+            if not self._is_allowed(client, request):
                 connection.warn(f"request denied: user id {connection.uid} lacks permission")
                 raise Refused(CsError.ACCESS)
             self.handle(client, connection, request)
@@ -112,10 +112,12 @@ class Service:
         """Return the request's name in the access table."""
         return type(request).__name__
 
-    def _may(self, client: int, request: Any) -> bool:
+    def _is_allowed(self, client: int, request: Any) -> bool:
         rank = self._ranks[client]
-        known = line(self.codec.service, self.named(request))
-        verdict = judge(known, privileged=rank is Rank.CLUSTER, admitted=rank is Rank.ADMITTED)
+        known = find_access_entry(self.codec.service, self.named(request))
+        verdict = decide_access(
+            known, privileged=rank is PrivilegeLevel.CLUSTER, admitted=rank is PrivilegeLevel.ADMITTED
+        )
         return verdict is Verdict.GRANTED
 
     def refuse(self, connection: Connection, request: Request, code: int) -> None:

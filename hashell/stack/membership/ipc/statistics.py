@@ -47,10 +47,10 @@ def service_counters(node: RingNode) -> dict[str, CmapValue]:
 
 def statistics(host: RingHost, callers: Callers) -> dict[str, CmapValue]:
     """Return the current contents of the cmap stats map."""
-    return dict([*_srp(host), *_pg(host), *_ipcs(callers), *_knet(host), *_own(host)])
+    return dict([*_srp_stats(host), *_pg_stats(host), *_ipcs_stats(callers), *_knet_stats(host), *_hashell_stats(host)])
 
 
-def _srp(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
+def _srp_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     totem = host.node.totem
     now = host.now()
     values = dict(totem.counts)
@@ -75,17 +75,17 @@ def _srp(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
 _FIREWALL = 20
 
 
-def _pg(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
+def _pg_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     yield "stats.pg.msg_queue_avail", number(U32, 0)
     yield "stats.pg.msg_reserved", number(U32, len(host.node.totem.new_queue))
 
 
-def _ipcs(callers: Callers) -> Iterator[tuple[str, CmapValue]]:
+def _ipcs_stats(callers: Callers) -> Iterator[tuple[str, CmapValue]]:
     yield "stats.ipcs.global.active", number(U64, callers.connected)
     yield "stats.ipcs.global.closed", number(U64, callers.gone)
 
 
-def _knet(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
+def _knet_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     if host.facts.knet is None:
         return
     for node in sorted(host.facts.config.addresses):
@@ -95,11 +95,11 @@ def _knet(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
             links = [replace(link, mtu=0xFFFF, counters=LinkCounters(ups=1)) for link in links[:1]]
         for link in links:
             prefix = f"stats.knet.node{node}.link{link.number}."
-            for name, kind, value in _link(link):
+            for name, kind, value in _link_stats(link):
                 yield prefix + name, number(kind, value)
 
 
-def _link(link: LinkReport) -> Iterator[tuple[str, CmapType, int]]:
+def _link_stats(link: LinkReport) -> Iterator[tuple[str, CmapType, int]]:
     seen = link.counters
     yield "connected", U8, int(bool(link.connected))
     yield "enabled", U8, 1
@@ -119,7 +119,7 @@ def _link(link: LinkReport) -> Iterator[tuple[str, CmapType, int]]:
     yield "rx_pong_packets", U64, seen.pongs
 
 
-def _own(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
+def _hashell_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     stalls = host.stalls
     yield "stats.hashell.stall.count", number(U64, stalls.count)
     yield "stats.hashell.stall.last_ms", number(U64, round(stalls.last * 1000))

@@ -29,8 +29,8 @@ from hashell.stack.membership.totem.variables import State, lte
 from hashell.stack.wire.corosync.cmap import CmapType
 
 CLIENT = 1 << 40  # internal CPG client id, far above any connection's id
-DOUBT = 3.0  # seconds that a node waits for the other members' terms to learn whether it was excluded
-ANSWER = 30.0  # seconds until a member without announced terms counts as having no lease; allows for startup
+EXCLUSION_CHECK_TIMEOUT = 3.0  # seconds that a node waits for the other members' terms to learn whether it was excluded
+TERMS_TIMEOUT = 30.0  # seconds until a member without announced terms counts as having no lease; allows for startup
 KEYS = "runtime.lease."
 
 
@@ -93,12 +93,12 @@ class RingLease:
             if effect.running:
                 self._install(raw)
             else:
-                self._speak()
+                self._announce_terms()
         elif isinstance(effect, DeliverCpg):
             if CLIENT in effect.clients:
                 self._deliver(effect, raw)
         else:
-            self._publish_silent(raw)
+            self._publish_expired(raw)
             if isinstance(effect, CpgConfchg) and effect.group == GROUP and effect.joined:
                 self.lease.repeat()
 
@@ -127,8 +127,8 @@ class RingLease:
             self._settle()
         self.gate.until(self.lease.until())
         if closed != self.lease.closed:
-            self._hasten()
-            self._speak()
+            self._update_timing()
+            self._announce_terms()
 
     def beat(self) -> None:
         """Refresh the filter's deadline. Call as often as possible; see `Gate.until`."""
@@ -139,7 +139,7 @@ class RingLease:
         """Recheck whether this node can hold a lease, and announce any change. Call several times a second."""
         lease = self.lease
         age = raw - self._installed
-        mute = lease.missing() if age > ANSWER else ()
+        mute = lease.missing() if age > TERMS_TIMEOUT else ()
         lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has no lease" if mute else "")
         if not self.wanted:
             # Clients match the end of this text.
@@ -152,11 +152,11 @@ class RingLease:
         if self._overruled and before and lease.closed:
             lease.overrule()
             self.gate.until(lease.until())
-        if age > DOUBT and lease.give_up_doubt():
+        if age > EXCLUSION_CHECK_TIMEOUT and lease.give_up_doubt():
             self.gate.left_out()
-        self._speak()
-        self._publish_silent(raw)
-        self._hasten()
+        self._announce_terms()
+        self._publish_expired(raw)
+        self._update_timing()
 
     def end(self) -> None:
         """End the lease, just before this node leaves the ring."""
@@ -165,9 +165,9 @@ class RingLease:
 
     # -------------------------------------------------------------- internals
 
-    def _hasten(self) -> None:
+    def _update_timing(self) -> None:
         lease = self.lease
-        self.node.hasten(lease.closed or any(terms.lease for terms in lease.others.values()))
+        self.node.set_fast_timing(lease.closed or any(terms.lease for terms in lease.others.values()))
 
     def _is_ready(self) -> bool:
         totem = self.node.totem
@@ -184,12 +184,12 @@ class RingLease:
         self._begun = False
         self._fresh = True
 
-    def _speak(self) -> None:
+    def _announce_terms(self) -> None:
         """Multicast the lease terms if they changed. A shorter lease takes effect before it is announced."""
         node = self.node
-        if not node.room() or node.synchronising or not self._is_asked():
+        if not node.has_room() or node.synchronising or not self._should_announce():
             return
-        terms = self.lease.speak(self.late, self.addresses, self.doubles)
+        terms = self.lease.next_announcement(self.late, self.addresses, self.doubles)
         if terms is None:
             return
         self.gate.until(self.lease.until())
@@ -197,7 +197,7 @@ class RingLease:
             self.perform(node.call(lambda: node.cpg.join(CLIENT, GROUP, self.pid)))
         self.perform(node.call(lambda: node.cpg.mcast(CLIENT, encode(terms))))
 
-    def _is_asked(self) -> bool:
+    def _should_announce(self) -> bool:
         """Return whether to announce terms: this node wants or holds a lease, or the lease group has members."""
         return self.wanted or self.lease.closed or bool(self.node.cpg.membership(GROUP))
 
@@ -211,7 +211,7 @@ class RingLease:
             return
         self.lease.heard(effect.nodeid, terms, raw)
         self.node.told_silence = max((other.silence for other in self.lease.others.values()), default=0.0)
-        self._hasten()
+        self._update_timing()
         cmap = self.node.cmap
         self._put(partial(cmap.put_text, f"{KEYS}addresses.{effect.nodeid}", " ".join(terms.addresses)))
         late = round(terms.late * 1000)
@@ -231,7 +231,7 @@ class RingLease:
     def _put(self, change: Callable[[], None]) -> None:
         self.perform(self.node.call(change))
 
-    def _publish_silent(self, raw: float) -> None:
+    def _publish_expired(self, raw: float) -> None:
         silent = self.lease.silent(raw)
         if silent == self._silent:
             return

@@ -10,9 +10,9 @@ from hashell.stack.lease.core import Terms
 
 GROUP = b"hashell-lease\0"
 _VERSION = 1
-_LONGEST = 1 << 18
-_MOST_SECONDS = 300.0  # leases are pointless with longer timeouts
-_MOST_NODES = 1024
+_MAX_BYTES = 1 << 18
+_MAX_SECONDS = 300.0  # leases are pointless with longer timeouts
+_MAX_NODES = 1024
 
 
 def encode(terms: Terms) -> bytes:
@@ -34,7 +34,7 @@ def encode(terms: Terms) -> bytes:
 
 def decode(data: bytes) -> Terms | None:
     """Parse lease terms, or return None if the message is malformed or has an unsupported version."""
-    if len(data) > _LONGEST:
+    if len(data) > _MAX_BYTES:
         return None
     try:
         told = json.loads(data)
@@ -46,10 +46,10 @@ def decode(data: bytes) -> Terms | None:
             lease=_seconds(told["lease_us"]),
             silence=_seconds(told["silence_us"]),
             late=_seconds(told["late_us"]),
-            nodes=tuple(_number(node) for node in told["nodes"][:_MOST_NODES]),
-            company=tuple(_pair(pair) for pair in told["company"][:_MOST_NODES]),
+            nodes=tuple(_number(node) for node in told["nodes"][:_MAX_NODES]),
+            company=tuple(_pair(pair) for pair in told["company"][:_MAX_NODES]),
             addresses=tuple(_text(address) for address in told["addresses"]),
-            lost=tuple((_number(node), _seconds(lease)) for node, lease in told.get("lost", [])[:_MOST_NODES]),
+            lost=tuple((_number(node), _seconds(lease)) for node, lease in told.get("lost", [])[:_MAX_NODES]),
             doubles=tuple(_text(address) for address in told.get("doubles", [])),
         )
     except (ValueError, KeyError, TypeError, RecursionError):
@@ -69,7 +69,7 @@ def _pair(value: Any) -> tuple[int, int]:
 
 def _seconds(value: Any) -> float:
     seconds = _number(value) / 1e6
-    if seconds > _MOST_SECONDS:
+    if seconds > _MAX_SECONDS:
         raise ValueError
     return seconds
 

@@ -10,13 +10,17 @@ NET_MTU_OVERHEAD = 90
 _FORMING = 0.012
 _FORMING_PER_NODE = 0.001
 _HOLDS = 30  # with leases, the hold time is not shortened below the token timeout divided by this
-_CALM = 0.02  # seconds that an idle ring may hold the token with leases in use; every rotation costs CPU on every node
-_FEW = 3  # with leases, rotations without new messages until the ring is idle; all members are up to date by then
+_LEASE_IDLE_HOLD = (
+    0.02  # seconds that an idle ring may hold the token with leases in use; every rotation costs CPU on every node
+)
+_LEASE_IDLE_ROTATIONS = (
+    3  # with leases, rotations without new messages until the ring is idle; all members are up to date by then
+)
 _TRIES = 8  # attempts to forward the token before it counts as lost
 _COMMON_HOLD = 0.05
 _COMMON_JOIN = 0.03
 _JOINS = 2  # joins per grace period, so that one may be lost
-_HURRIED_JOINS = 6  # the same during the grace period: a network that lost the token also loses joins
+_GRACE_JOINS = 6  # the same during the grace period: a network that lost the token also loses joins
 _ALL_JOINS = 48  # limit for all nodes together, because each node must read them all
 
 
@@ -58,9 +62,9 @@ class TotemConfig:
         return self.shorter_patience or compute_grace(self.token, len(self.members))
 
     @property
-    def hurried_join(self) -> float:
+    def grace_join_interval(self) -> float:
         """The join interval during the grace period, shortened so that peers hear this node before excluding it."""
-        joins = max(_JOINS, min(_HURRIED_JOINS, _ALL_JOINS // len(self.members)))
+        joins = max(_JOINS, min(_GRACE_JOINS, _ALL_JOINS // len(self.members)))
         return min(self.join, self.patience / joins)
 
     @property
@@ -90,7 +94,7 @@ class TotemConfig:
         """
         return self.hold + self.silence + _FORMING + _FORMING_PER_NODE * len(self.members)
 
-    def brisk(self) -> TotemConfig:
+    def with_lease_timing(self) -> TotemConfig:
         """Return the faster timing used with fencing leases, where a shorter lease means earlier failover.
 
         An idle ring holds the token for less time, and the gain is subtracted from the grace period and the token
@@ -101,16 +105,16 @@ class TotemConfig:
         message, just when the nodes are busiest handling a failure.
         """
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
-        hold = min(self.hold, max(least, min(_CALM, 2 * self.token / _HOLDS)))
+        hold = min(self.hold, max(least, min(_LEASE_IDLE_HOLD, 2 * self.token / _HOLDS)))
         gained = self.hold - least if self.takes_shortcuts else 0.0
-        shorter = self._left_of(self.patience, gained)
+        shorter = self._reduce_grace(self.patience, gained)
         token = self.token - gained + self.patience - shorter
         return replace(
             self,
             hold=hold,
             token=token,
             token_retransmit=min(self.token_retransmit, token / _TRIES),
-            seqno_unchanged_const=min(self.seqno_unchanged_const, _FEW),
+            seqno_unchanged_const=min(self.seqno_unchanged_const, _LEASE_IDLE_ROTATIONS),
             join=min(self.join, shorter / _JOINS),
             shorter_patience=shorter,
         )
@@ -130,10 +134,10 @@ class TotemConfig:
             hold=hold,
             join=min(self.join, _COMMON_JOIN),
             consensus=max(1.2 * token, token + usual),
-            shorter_patience=self._left_of(usual, self.hold * factor - hold),
+            shorter_patience=self._reduce_grace(usual, self.hold * factor - hold),
         )
 
-    def _left_of(self, usual: float, gained: float) -> float:
+    def _reduce_grace(self, usual: float, gained: float) -> float:
         """Return the grace period `usual` minus the time gained from a shorter token hold, down to its minimum."""
         return max(compute_least_grace(len(self.members)), usual - gained)
 

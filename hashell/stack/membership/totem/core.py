@@ -32,7 +32,16 @@ from hashell.stack.membership.totem.packets import (
     packet_type,
 )
 from hashell.stack.membership.totem.recovery import Recovery
-from hashell.stack.membership.totem.variables import GATHER_REASONS, MASK, State, lt, lte, merge_into, minus, older_ring
+from hashell.stack.membership.totem.variables import (
+    GATHER_REASONS,
+    MASK,
+    State,
+    is_older_ring,
+    lt,
+    lte,
+    merge_into,
+    minus,
+)
 
 _SMOOTHING = 0.05
 
@@ -98,7 +107,7 @@ class Totem(Recovery):
             if self.state is not State.GATHER:
                 # Packet loss comes in bursts, and re-forming the ring during one could exclude a healthy node.
                 self._resend_token()
-                self._set("commit" if self._races_patience() else "again")
+                self._set("commit" if self._is_successor_gathering() else "again")
         elif name == "hold":
             if self.state in (State.OPERATIONAL, State.RECOVERY):
                 self._resend_token()
@@ -110,14 +119,14 @@ class Totem(Recovery):
             if self.state is State.GATHER:
                 self._send_join()
         elif name in ("consensus", "patience"):
-            if late and not self.doubted and not self._agreed():
+            if late and not self.doubted and not self._has_consensus():
                 self.doubted = True
                 self._cancel("consensus")
                 self._set("patience")
             else:
                 self._consensus_expired()
         elif name in ("standstill", "sync"):
-            self._stood_still(name)
+            self._handle_no_progress(name)
         elif name == "merge":
             if self.state is State.OPERATIONAL and self._is_rep():
                 self._multicast(MergeDetect(self.me, self.me, self.ring_id).encode())
@@ -179,7 +188,7 @@ class Totem(Recovery):
             self.gather_enter(5)
             self.token_discard = True
 
-    def _stood_still(self, what: str) -> None:
+    def _handle_no_progress(self, what: str) -> None:
         """Form a new ring because the token rotates but delivery or synchronisation makes no progress.
 
         This never happens in a healthy ring: no node has a requested message, or only one node was sent a message. A
@@ -187,7 +196,7 @@ class Totem(Recovery):
         """
         if self.state not in (State.OPERATIONAL, State.RECOVERY):
             return
-        if self._may_come(what):
+        if self._may_still_progress(what):
             self._set(what)
             return
         waited = "missing messages" if what == "standstill" else "service synchronisation"
@@ -221,11 +230,11 @@ class Totem(Recovery):
         self.state = State.GATHER
         self._log("debug", f"entering GATHER state from {reason}({GATHER_REASONS.get(reason, '?')})")
 
-    def _agreed(self) -> bool:
+    def _has_consensus(self) -> bool:
         return not minus(minus(self.proc_list, self.failed_list), self.consensus)
 
     def _consensus_expired(self) -> None:
-        if self._agreed():
+        if self._has_consensus():
             self.consensus = [self.me]
             self._set("token")
             return
@@ -236,16 +245,16 @@ class Totem(Recovery):
     # ------------------------------------------------------------------ joins
 
     def receive_join(self, join: Join, now: float) -> None:
-        if self._paused(now):
+        if self._detect_pause(now):
             return
         sender = join.system_from
         if sender not in self.config.members:
             self._ignore("unknown-node")
             return
         self.told_rings[sender] = join.ring_seq
-        old = older_ring(join.ring_seq, self.ring_id.seq)
+        old = is_older_ring(join.ring_seq, self.ring_id.seq)
         if self.state is State.OPERATIONAL:
-            if self.me in join.failed or (sender in self.memb_list and old) or self._rests_from(sender):
+            if self.me in join.failed or (sender in self.memb_list and old) or self._is_backing_off(sender):
                 return
             self._process_join(join)
         elif self.state is State.GATHER:
@@ -259,7 +268,7 @@ class Totem(Recovery):
                 self.restore_old_ring()
             self.gather_enter(14 if recovering else 13)
 
-    def _paused(self, now: float) -> bool:
+    def _detect_pause(self, now: float) -> bool:
         """Return whether this process was paused, and if so flush the stale packets (section 1.6)."""
         late = now - self.pause_stamp
         if late <= self.config.token / 2:
@@ -285,7 +294,7 @@ class Totem(Recovery):
         self._note_leave(join)
         sender = join.system_from
         news = False
-        if not self._says_the_same(join) and not self._subset(join) and sender not in self.failed_list:
+        if not self._matches_view(join) and not self._subset(join) and sender not in self.failed_list:
             known = (len(self.proc_list), len(self.failed_list))
             self._merge_join(join)
             news = self.state is State.OPERATIONAL or known != (len(self.proc_list), len(self.failed_list))
@@ -293,25 +302,25 @@ class Totem(Recovery):
             self.gather_enter(11)
         elif self.state is State.OPERATIONAL:
             self.gather_enter(12)
-        if self._says_the_same(join):
-            self._consent(join)
+        if self._matches_view(join):
+            self._record_agreement(join)
 
-    def _says_the_same(self, join: Join) -> bool:
+    def _matches_view(self, join: Join) -> bool:
         return set(join.proc) == set(self.proc_list) and set(join.failed) == set(self.failed_list)
 
-    def _consent(self, join: Join) -> None:
+    def _record_agreement(self, join: Join) -> None:
         """Count a matching join towards consensus, and commit once all nodes agree.
 
         The join that started this gathering counts too, because its sender repeats it only after a join timeout.
         """
         if join.nodeid:
             merge_into(self.consensus, [join.system_from])
-        if self._agreed():
-            self._commit_if_mine()
+        if self._has_consensus():
+            self._commit_if_representative()
         else:
-            self._hurry()
+            self._start_grace_period()
 
-    def _hurry(self) -> None:
+    def _start_grace_period(self) -> None:
         """Start the grace period for unresponsive nodes once majorities of the old ring and the cluster agree.
 
         One node doing this is enough, because Corosync members adopt its failed list. A minority gains nothing from it
@@ -325,7 +334,7 @@ class Totem(Recovery):
             self._set("patience")
             self._set("hurried")
 
-    def _commit_if_mine(self) -> None:
+    def _commit_if_representative(self) -> None:
         if self.failed_to_recv:
             self.failed_to_recv = False
             self.proc_list = [self.me]
@@ -341,9 +350,9 @@ class Totem(Recovery):
 
     def _merge_join(self, join: Join) -> None:
         if self.me in join.failed:
-            self._see(join.proc, [join.system_from])
+            self._merge_node_lists(join.proc, [join.system_from])
         else:
-            self._see(join.proc, join.failed if join.system_from in self.memb_list else ())
+            self._merge_node_lists(join.proc, join.failed if join.system_from in self.memb_list else ())
 
     # ------------------------------------------------------------- invariants
 

@@ -28,7 +28,7 @@ from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, RingStat
 IDLE = 3  # rotations without a new message, after which no node can have sent in the last rotation
 # Rotations for which a missing message is requested before concluding that no node has it. With 10% packet loss, each
 # lost token costs a retransmit interval, so a timeout alone would dissolve rings that are merely slow.
-ASKED = 15
+RETRANSMIT_ROTATIONS = 15
 
 
 class Ordering(RingState):
@@ -51,9 +51,9 @@ class Ordering(RingState):
             raise PacketError("short", f"mcast of {len(data)} bytes is too short")
         fields = MCAST_FIELDS.unpack_from(data)
         if fields[10] != self.ring_id.seq or fields[9] != self.ring_id.rep:
-            self._foreign(fields[6])
+            self._handle_foreign_sender(fields[6])
             return
-        if not self._from_others(fields[4]) or not self._from_others(fields[6]):
+        if not self._is_peer(fields[4]) or not self._is_peer(fields[6]):
             return
         if fields[3] == ENCAPSULATED:
             if self.state is not State.RECOVERY:
@@ -76,15 +76,15 @@ class Ordering(RingState):
     def _in_window(self, seq: int) -> bool:
         return 0 < (seq - self.last_released) & MASK < QUEUE_SLOTS
 
-    def _from_others(self, sender: int) -> bool:
+    def _is_peer(self, sender: int) -> bool:
         """Return whether `sender` is another ring member. This node's own frames are already stored."""
         return sender != self.me and (sender in self.memb_list or sender in self.new_memb_list)
 
-    def _foreign(self, sender: int) -> None:
+    def _handle_foreign_sender(self, sender: int) -> None:
         if sender not in self.config.members:
             self._ignore("unknown-node")
             return
-        if self._rests_from(sender):
+        if self._is_backing_off(sender):
             return
         if self.state is State.OPERATIONAL:
             merge_into(self.proc_list, (sender,))
@@ -94,7 +94,7 @@ class Ordering(RingState):
             self.gather_enter(8)
 
     def receive_merge(self, message: MergeDetect) -> None:
-        if message.ring == self.ring_id or self._rests_from(message.system_from):
+        if message.ring == self.ring_id or self._is_backing_off(message.system_from):
             return
         if message.system_from not in self.config.members:
             self._ignore("unknown-node")
@@ -187,7 +187,7 @@ class Ordering(RingState):
             self._ignore("impossible-token")
             return
         self.rotations += 1
-        self._correct(token)
+        self._repair_token(token)
         if self.state is State.OPERATIONAL:
             self._free(token.aru)
             self.upper.token_received()
@@ -211,7 +211,7 @@ class Ordering(RingState):
         self._watch_progress(token)
         self._forward(token, held and self.seq_unchanged > 0)  # a ring that was installed just now is not idle
 
-    def _correct(self, token: OrfToken) -> None:
+    def _repair_token(self, token: OrfToken) -> None:
         """Repair token and queue state that no correct node can have produced.
 
         Only the token holder sends, so no stored frame can have a higher sequence number than the token. Such frames
@@ -246,9 +246,9 @@ class Ordering(RingState):
         if not self._running.get("standstill") and not self._running.get("sync"):
             self.standstills = 0
 
-    def _may_come(self, what: str) -> bool:
+    def _may_still_progress(self, what: str) -> bool:
         """Return whether too few rotations have passed since the last progress to rule out a retransmission."""
-        return self.rotations - self.rotations_then[what] < self.config.miss_count_const + ASKED
+        return self.rotations - self.rotations_then[what] < self.config.miss_count_const + RETRANSMIT_ROTATIONS
 
     def _note_idle(self, token: OrfToken) -> None:
         if token.seq == self.last_seq:
@@ -263,7 +263,7 @@ class Ordering(RingState):
         limit = self.config.seqno_unchanged_const
         if self._is_rep():
             if token.aru != token.seq:  # a member lacks a message, and needs the token to request it
-                limit = max(limit, self.config.miss_count_const + ASKED)
+                limit = max(limit, self.config.miss_count_const + RETRANSMIT_ROTATIONS)
             self.token_held = self.seq_unchanged > limit
         else:
             self.token_held = self.seq_unchanged >= limit

@@ -278,13 +278,13 @@ def decode(data: bytes) -> Packet:
     return _DECODERS[packet_type(data)](data)
 
 
-def _need(data: bytes, size: int, what: str) -> None:
+def _require_size(data: bytes, size: int, what: str) -> None:
     if len(data) < size:
         raise PacketError("short", f"{what} of {len(data)} bytes is too short, {size} needed")
 
 
 def decode_mcast(data: bytes) -> Mcast:
-    _need(data, MCAST_SIZE, "mcast")
+    _require_size(data, MCAST_SIZE, "mcast")
     (_, _, _, enc, nodeid, target, origin, seq, this, rep, rseq, node_id, guarantee) = MCAST_FIELDS.unpack_from(data)
     return Mcast(
         nodeid,
@@ -301,7 +301,7 @@ def decode_mcast(data: bytes) -> Mcast:
 
 
 def decode_token(data: bytes) -> OrfToken:
-    _need(data, TOKEN_SIZE, "orf_token")
+    _require_size(data, TOKEN_SIZE, "orf_token")
     (_, _, _, enc, nodeid, target, seq, token_seq, aru, aru_addr, rep, rseq, backlog, fcc, flag, count) = (
         TOKEN_FIELDS.unpack_from(data)
     )
@@ -309,7 +309,7 @@ def decode_token(data: bytes) -> OrfToken:
     if count:
         if not 0 <= count <= MAX_RTR:
             raise PacketError("length", f"orf_token with {count} retransmit entries")
-        _need(data, TOKEN_SIZE + RTR_ITEM.size * count, "orf_token")
+        _require_size(data, TOKEN_SIZE + RTR_ITEM.size * count, "orf_token")
         for i in range(count):
             item = RTR_ITEM.unpack_from(data, TOKEN_SIZE + RTR_ITEM.size * i)
             rtr.append((RingId(item[0], item[1]), item[2]))
@@ -330,28 +330,28 @@ def decode_token(data: bytes) -> OrfToken:
 
 
 def decode_join(data: bytes) -> Join:
-    _need(data, JOIN_FIELDS.size, "memb_join")
+    _require_size(data, JOIN_FIELDS.size, "memb_join")
     (_, _, _, enc, nodeid, target, system_from, procs, fails, ring_seq) = JOIN_FIELDS.unpack_from(data)
     if procs > MAX_PROCESSORS or fails > MAX_PROCESSORS:
         raise PacketError("length", f"memb_join with {procs} processors and {fails} failed")
-    _need(data, JOIN_FIELDS.size + 4 * (procs + fails), "memb_join")
+    _require_size(data, JOIN_FIELDS.size + 4 * (procs + fails), "memb_join")
     ids = struct.unpack_from(f"<{procs + fails}I", data, JOIN_FIELDS.size)
     return Join(nodeid, system_from, list(ids[:procs]), list(ids[procs:]), ring_seq, target, enc)
 
 
 def decode_merge(data: bytes) -> MergeDetect:
-    _need(data, MERGE_FIELDS.size, "memb_merge_detect")
+    _require_size(data, MERGE_FIELDS.size, "memb_merge_detect")
     (_, _, _, enc, nodeid, target, system_from, rep, seq) = MERGE_FIELDS.unpack_from(data)
     return MergeDetect(nodeid, system_from, RingId(rep, seq), target, enc)
 
 
 def decode_commit(data: bytes) -> CommitToken:
-    _need(data, COMMIT_FIELDS.size, "memb_commit_token")
+    _require_size(data, COMMIT_FIELDS.size, "memb_commit_token")
     (_, _, _, enc, nodeid, target, token_seq, rep, seq, retrans, index, count) = COMMIT_FIELDS.unpack_from(data)
     if not 0 < count <= MAX_PROCESSORS or not 0 <= index <= count:
         raise PacketError("length", f"memb_commit_token with index {index} of {count} members")
     start = COMMIT_FIELDS.size + 4 * count
-    _need(data, start + COMMIT_ENTRY.size * count, "memb_commit_token")
+    _require_size(data, start + COMMIT_ENTRY.size * count, "memb_commit_token")
     addr = list(struct.unpack_from(f"<{count}I", data, COMMIT_FIELDS.size))
     entries = []
     for i in range(count):
@@ -371,7 +371,7 @@ def decode_commit(data: bytes) -> CommitToken:
 
 
 def decode_cancel(data: bytes) -> HoldCancel:
-    _need(data, CANCEL_FIELDS.size, "token_hold_cancel")
+    _require_size(data, CANCEL_FIELDS.size, "token_hold_cancel")
     (_, _, _, enc, nodeid, target, rep, seq) = CANCEL_FIELDS.unpack_from(data)
     return HoldCancel(nodeid, RingId(rep, seq), target, enc)
 

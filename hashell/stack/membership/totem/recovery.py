@@ -21,7 +21,7 @@ from hashell.stack.membership.totem.packets import (
     OrfToken,
     RingId,
 )
-from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, State, lt, lte, minus, next_ring, older_ring
+from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, State, is_older_ring, lt, lte, minus, next_ring
 
 
 class Recovery(Ordering):
@@ -56,11 +56,11 @@ class Recovery(Ordering):
         self.token_ring_id_seq = token.ring.seq
         self.state = State.COMMIT
         self._start_token_timers()
-        if self._races_patience():
+        if self._is_successor_gathering():
             self._set("commit")
         self.trc = self.pbl = self.cbl = 0
 
-    def _races_patience(self) -> bool:
+    def _is_successor_gathering(self) -> bool:
         """Return whether the commit token is addressed to a node that is still gathering.
 
         This node sends no more joins, so a successor that missed them will exclude it when the grace period ends.
@@ -104,7 +104,7 @@ class Recovery(Ordering):
         if self.state is State.GATHER:
             agreed = set(token.addr) == set(minus(self.proc_list, self.failed_list))
             mine = token.memb_index < len(token.addr) and token.addr[token.memb_index] == self.me
-            old = token.ring.seq == self.ring_id.seq or older_ring(token.ring.seq, self.ring_id.seq)
+            old = token.ring.seq == self.ring_id.seq or is_older_ring(token.ring.seq, self.ring_id.seq)
             if agreed and mine and not old:
                 self.commit_enter(token)
         elif self.state is State.COMMIT:
@@ -226,7 +226,7 @@ class Recovery(Ordering):
         self.high_seq_received = new_high
         self.upper.regular(tuple(self.new_memb_list), tuple(joined), self.ring_id)
         self._install_queue()
-        self._note_left_out()
+        self._count_exclusions()
         self.proc_list = list(self.new_memb_list)
         self.failed_list = []
         self._log_membership(joined, left)

@@ -68,7 +68,7 @@ def lte(a: int, b: int) -> bool:
     return a == b or lt(a, b)
 
 
-def older_ring(a: int, b: int) -> bool:
+def is_older_ring(a: int, b: int) -> bool:
     """Return whether ring number `a` precedes `b`, allowing for wraparound at 64 bits."""
     return 0 < (b - a) & RING_MASK < _RINGS_BACK
 
@@ -77,12 +77,12 @@ def next_ring(known: Sequence[int]) -> int:
     """Return a ring number newer than all in `known`: the highest plus four as in Corosync, except at wraparound."""
     for number in sorted(known, reverse=True):
         new = (number + 4) & RING_MASK
-        if not any(new == other or older_ring(new, other) for other in known):
+        if not any(new == other or is_older_ring(new, other) for other in known):
             return new
     raise AssertionError("no ring number is newer than all known ones")
 
 
-class Upper(Protocol):
+class UpperLayer(Protocol):
     """The layer above Totem, which receives frames and membership changes."""
 
     def token_received(self) -> None:
@@ -111,10 +111,10 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "token": SetTimer("token", config.token),
         "retransmit": SetTimer("retransmit", config.token_retransmit),
         "again": SetTimer("retransmit", config.token_retransmit / 2),
-        "commit": SetTimer("retransmit", min(config.token_retransmit / 2, config.hurried_join)),
+        "commit": SetTimer("retransmit", min(config.token_retransmit / 2, config.grace_join_interval)),
         "hold": SetTimer("hold", config.hold),
         "join": SetTimer("join", config.join),
-        "hurried": SetTimer("join", config.hurried_join),
+        "hurried": SetTimer("join", config.grace_join_interval),
         "consensus": SetTimer("consensus", config.consensus),
         "patience": SetTimer("patience", config.patience),
         "merge": SetTimer("merge", config.merge),
@@ -133,7 +133,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
 class RingState:
     """Totem's state variables (section 1.5), with shared helpers for sending and timers."""
 
-    def __init__(self, config: TotemConfig, upper: Upper, ring_seq: int, out: list[Effect]) -> None:
+    def __init__(self, config: TotemConfig, upper: UpperLayer, ring_seq: int, out: list[Effect]) -> None:
         self.config = config
         self.me = config.node_id
         self.upper = upper
@@ -222,7 +222,7 @@ class RingState:
     def _formed_lately(self, now: float) -> bool:
         return now - self._formed_at < _REST + 2 * (self.config.token + self.config.consensus)
 
-    def _rests_from(self, sender: int) -> bool:
+    def _is_backing_off(self, sender: int) -> bool:
         """Return whether to ignore `sender` for now because it repeatedly fails to join.
 
         A ring that keeps re-forming passes no token and renews no leases. Only a majority backs off, or two rings could
@@ -233,7 +233,7 @@ class RingState:
             return False
         return self.token_seen - self._formed_at < min(_REST, _FIRST_REST * (1 << min(more, 8)))
 
-    def _note_left_out(self) -> None:
+    def _count_exclusions(self) -> None:
         """Update each excluded node's count of failed joins after a ring has formed."""
         before = self._left_out if self._formed_lately(self.token_seen) else {}
         self._left_out = {node: before.get(node, 0) + 1 for node in self.failed_list}
@@ -276,7 +276,7 @@ class RingState:
         for name in ("token", "retransmit", "warning", "heartbeat"):
             self._cancel(name)
 
-    def _see(self, nodes: Sequence[int], failed: Sequence[int] = ()) -> None:
+    def _merge_node_lists(self, nodes: Sequence[int], failed: Sequence[int] = ()) -> None:
         """Merge a peer's processor and failed lists into the local ones.
 
         Unknown ids are kept, because the peer may have a newer nodelist. If they outnumber the configured nodes, growth

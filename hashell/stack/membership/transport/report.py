@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from hashell.stack.membership.lateness import Lateness
+from hashell.stack.membership.lateness import LatencyHistory
 
 
 @dataclass(slots=True)
@@ -24,7 +24,7 @@ class LinkCounters:
     latency: float = 0.0
     latency_max: float = 0.0
     latency_min: float = 0.0
-    trips: Lateness = field(default_factory=Lateness)  #: round trips of the last hour
+    trips: LatencyHistory = field(default_factory=LatencyHistory)  #: round trips of the last hour
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,12 +41,12 @@ class PortInUse(Diagnostic):
     helps = "stop the other Corosync or hashell instance, or change ring0_addr or totem.interface.mcastport"
 
 
-def bound(address: str, port: int) -> socket.socket:
+def bind_udp_socket(address: str, port: int) -> socket.socket:
     """Return a non-blocking UDP socket bound to the address and port. Raises HashellError(PortInUse)."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     sock = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     try:
-        large_buffers(sock)
+        enlarge_buffers(sock)
         sock.bind((address, port))
     except OSError as error:
         sock.close()
@@ -55,7 +55,7 @@ def bound(address: str, port: int) -> socket.socket:
     return sock
 
 
-def waiting(sock: socket.socket) -> Iterator[tuple[bytes, tuple[str, int]]]:
+def read_datagrams(sock: socket.socket) -> Iterator[tuple[bytes, tuple[str, int]]]:
     """Yield up to BURST pending datagrams with their senders. Stops early if the socket is closed."""
     for _ in range(BURST):
         if sock.fileno() < 0:
@@ -70,15 +70,15 @@ def waiting(sock: socket.socket) -> Iterator[tuple[bytes, tuple[str, int]]]:
         yield data, source[:2]
 
 
-def hear_refusals(sock: socket.socket) -> None:
-    """Enable the socket's ICMP error queue, which `refusals` reads."""
+def enable_error_queue(sock: socket.socket) -> None:
+    """Enable the socket's ICMP error queue, which `read_unreachable_addresses` reads."""
     if sock.family == socket.AF_INET6:
         sock.setsockopt(socket.IPPROTO_IPV6, _IPV6_RECVERR, 1)
     else:
         sock.setsockopt(socket.IPPROTO_IP, _IP_RECVERR, 1)
 
 
-def refusals(sock: socket.socket) -> list[str]:
+def read_unreachable_addresses(sock: socket.socket) -> list[str]:
     """Return the addresses that answered with ICMP port unreachable since the last call."""
     found: list[str] = []
     while True:
@@ -101,19 +101,19 @@ def drain(sock: socket.socket) -> int:
         count += 1
 
 
-class Complaints:
+class SendErrorLog:
     """Logs send errors once per destination and errno. The packets are treated as lost."""
 
     def __init__(self) -> None:
         self._said: set[tuple[object, int | None]] = set()
 
-    def unsent(self, target: tuple[str, int], error: OSError) -> None:
+    def log_once(self, target: tuple[str, int], error: OSError) -> None:
         if (target, error.errno) not in self._said:
             self._said.add((target, error.errno))
             log.warning("cannot send to %s port %d: %s (logged once)", *target, error.strerror)
 
 
-def never_fragment(sock: socket.socket) -> None:
+def disable_fragmentation(sock: socket.socket) -> None:
     """Disable IP fragmentation.
 
     Datagrams above the interface MTU then fail with EMSGSIZE, and those above the path MTU are lost.
@@ -124,7 +124,7 @@ def never_fragment(sock: socket.socket) -> None:
         sock.setsockopt(socket.IPPROTO_IP, _IP_MTU_DISCOVER, _PMTUDISC_PROBE)
 
 
-def large_buffers(sock: socket.socket) -> None:
+def enlarge_buffers(sock: socket.socket) -> None:
     """Enlarge the socket buffers to BUFFER, exceeding net.core.rmem_max and wmem_max if privileges allow."""
     for forced, plain in ((_SO_RCVBUFFORCE, socket.SO_RCVBUF), (_SO_SNDBUFFORCE, socket.SO_SNDBUF)):
         try:

@@ -14,14 +14,21 @@ from collections.abc import Callable, Mapping
 
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.report import LinkReport
-from hashell.stack.membership.transport.sockets import Complaints, bound, drain, hear_refusals, refusals, waiting
+from hashell.stack.membership.transport.sockets import (
+    SendErrorLog,
+    bind_udp_socket,
+    drain,
+    enable_error_queue,
+    read_datagrams,
+    read_unreachable_addresses,
+)
 
 _MAGIC = b"\x70\xc0"
 _MCAST_BYTE = bytes((MCAST,))
 _SENDER = slice(5, 9)
-_SURE = 0.02  # seconds before an unreachable port is retried, in case a firewall was just changing its rules
-_OLD = 1.0  # seconds after which a port-unreachable error is stale
-_NOBODY = bytes(4)  # a leave message carries node id 0
+_CONFIRM_DELAY = 0.02  # seconds before an unreachable port is retried, in case a firewall was just changing its rules
+_ERROR_MAX_AGE = 1.0  # seconds after which a port-unreachable error is stale
+_NO_NODE_ID = bytes(4)  # a leave message carries node id 0
 
 log = logging.getLogger(__name__)
 
@@ -50,7 +57,7 @@ class UdpuTransport:
         self._garbage = garbage
         self._refused = refused
         self._block = block_unlisted
-        self._complaints = Complaints()
+        self._complaints = SendErrorLog()
         self._socket: socket.socket | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._own = addresses[local]
@@ -67,17 +74,17 @@ class UdpuTransport:
         self._others = [t for n, t in self._targets.items() if n != self.local]
         owners: dict[str, list[bytes]] = {}
         for node, address in addresses.items():
-            owners.setdefault(address, [_NOBODY]).append(node.to_bytes(4, "little"))
+            owners.setdefault(address, [_NO_NODE_ID]).append(node.to_bytes(4, "little"))
         self._owners = {address: frozenset(nodes) for address, nodes in owners.items()}
 
     def open(self) -> None:
         """Bind and listen on the running loop. Raises HashellError(PortInUse)."""
-        sock = bound(self._own, self.port)
+        sock = bind_udp_socket(self._own, self.port)
         try:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY, 6)
         except OSError:
             log.debug("cannot set SO_PRIORITY on the ring socket")
-        hear_refusals(sock)
+        enable_error_queue(sock)
         self._socket = sock
         self._loop = asyncio.get_running_loop()
         self._loop.add_reader(sock, self._readable)
@@ -126,7 +133,7 @@ class UdpuTransport:
         try:
             self._socket.sendto(data, target)
         except OSError as error:
-            self._complaints.unsent(target, error)
+            self._complaints.log_once(target, error)
 
     def _loopback(self, data: bytes) -> None:
         if self._socket is not None:
@@ -135,15 +142,15 @@ class UdpuTransport:
     def _readable(self) -> None:
         assert self._socket is not None
         # Read errors first: packets from a node that has just started are newer than its last error.
-        for address in dict.fromkeys(refusals(self._socket)):
-            self._doubt(address)
-        for data, (address, _) in waiting(self._socket):
+        for address in dict.fromkeys(read_unreachable_addresses(self._socket)):
+            self._handle_unreachable(address)
+        for data, (address, _) in read_datagrams(self._socket):
             if self._refusing:
                 self._refusing.pop(address, None)
-            if self.admitted(data, address):
+            if self.accepts_source(data, address):
                 self._deliver(data, address)
 
-    def _doubt(self, address: str) -> None:
+    def _handle_unreachable(self, address: str) -> None:
         """Handle a port-unreachable error, and report the node if a second one confirms it.
 
         The check resends the last packet, which is safe because receivers ignore duplicates.
@@ -151,20 +158,20 @@ class UdpuTransport:
         assert self._loop is not None
         now = self._loop.time()
         since = self._refusing.get(address)
-        if since is None or now - since > _OLD:
+        if since is None or now - since > _ERROR_MAX_AGE:
             self._refusing[address] = now
-            self._loop.call_later(_SURE, self._ask_again, (address, self.port))
-        elif now - since >= _SURE:
+            self._loop.call_later(_CONFIRM_DELAY, self._resend_last, (address, self.port))
+        elif now - since >= _CONFIRM_DELAY:
             del self._refusing[address]
             for node, target in self._targets.items():
                 if target[0] == address:
                     self._refused(node)
 
-    def _ask_again(self, target: tuple[str, int]) -> None:
+    def _resend_last(self, target: tuple[str, int]) -> None:
         if self._socket is not None and target[0] in self._refusing and target in self._last:
             self._send_to(target, self._last[target])
 
-    def admitted(self, data: bytes, address: str) -> bool:
+    def accepts_source(self, data: bytes, address: str) -> bool:
         """Return whether to accept a datagram from this address. Rejected ones are reported to `garbage`."""
         if not self._block:
             return True
@@ -174,11 +181,11 @@ class UdpuTransport:
             return False
         # Any node may retransmit a data frame; all other packets carry the id of their actual sender.
         if data[3:4] != _MCAST_BYTE and data[:2] == _MAGIC and data[_SENDER] not in nodes:
-            self._misnamed(data, address)
+            self._report_wrong_node_id(data, address)
             return False
         return True
 
-    def _misnamed(self, data: bytes, address: str) -> None:
+    def _report_wrong_node_id(self, data: bytes, address: str) -> None:
         node = int.from_bytes(data[_SENDER], "little")
         if node in self._targets:
             text = f"it claims to be node {node}, whose address is {self._targets[node][0]}: is a node id used twice?"

@@ -8,7 +8,7 @@ from enum import IntEnum
 
 from hashell.stack.membership.votequorum.messages import Flag
 
-MOST_VOTES = 509  # higher vote counts are rejected as implausible, unless that many are configured
+MAX_PLAUSIBLE_VOTES = 509  # higher vote counts are rejected as implausible, unless that many are configured
 
 
 class NodeState(IntEnum):
@@ -63,7 +63,7 @@ class VoteNode:
     state: NodeState = NodeState.MEMBER
 
 
-def calculate(
+def calculate_quorum(
     members: Sequence[VoteNode],
     us: VoteNode,
     *,

@@ -19,7 +19,13 @@ from hashell.stack.membership.effects import (
 )
 from hashell.stack.membership.totem.packets import NO_RING, RingId
 from hashell.stack.membership.votequorum import messages as m
-from hashell.stack.membership.votequorum.arithmetic import MOST_VOTES, NodeState, VoteConfig, VoteNode, calculate
+from hashell.stack.membership.votequorum.arithmetic import (
+    MAX_PLAUSIBLE_VOTES,
+    NodeState,
+    VoteConfig,
+    VoteNode,
+    calculate_quorum,
+)
 from hashell.stack.membership.votequorum.messages import Flag, Param
 from hashell.stack.wire.corosync.layout import CsError, Message
 
@@ -87,7 +93,7 @@ class VoteQuorum:
         return max((n.expected for n in self._members()), default=0)
 
     def _calculate(self, allow_decrease: bool, max_expected: int) -> tuple[int, int]:
-        return calculate(
+        return calculate_quorum(
             self._members(),
             self.us,
             device_votes=self.device_votes,
@@ -112,9 +118,9 @@ class VoteQuorum:
         if count:
             for node in members:
                 node.expected = count
-        self._judge(total)
+        self._update_quorate(total)
 
-    def _judge(self, total: int) -> None:
+    def _update_quorate(self, total: int) -> None:
         """Decide whether `total` votes give quorum, and announce a change (Corosync's are_we_quorate)."""
         if self.config.waits_for_all and self.wfa_status:
             if total != self.us.expected:
@@ -208,11 +214,11 @@ class VoteQuorum:
             case m.NodeInfo(nodeid=0):
                 self._device_info(nodeid, message)
             case m.NodeInfo():
-                if message.nodeid == nodeid and self._possible(nodeid, message.votes, message.expected):
+                if message.nodeid == nodeid and self._is_plausible(nodeid, message.votes, message.expected):
                     self._node_info(message)
             case m.Reconfigure():
-                if self._possible(nodeid, message.value):
-                    self._reconfigured(message)
+                if self._is_plausible(nodeid, message.value):
+                    self._apply_reconfigure(message)
             case m.QdeviceRegistration():
                 if message.registered and not self.device_name and self.config.device:
                     self.device_name = message.name
@@ -220,9 +226,9 @@ class VoteQuorum:
                 if self.device_name == message.old:
                     self.device_name = message.new
 
-    def _possible(self, sender: int, *votes: int) -> bool:
+    def _is_plausible(self, sender: int, *votes: int) -> bool:
         """Return whether the vote counts are plausible, and log a warning if not."""
-        good = max(votes) <= max(MOST_VOTES, self.config.expected)
+        good = max(votes) <= max(MAX_PLAUSIBLE_VOTES, self.config.expected)
         if not good:
             self.out.append(
                 LogLine("warning", f"ignored a message from node {sender}: {max(votes)} votes is implausible")
@@ -268,7 +274,7 @@ class VoteQuorum:
         if self.config.waits_for_all and quorate and not info.flags & Flag.WFASTATUS:
             self.wfa_status = False
 
-    def _reconfigured(self, change: m.Reconfigure) -> None:
+    def _apply_reconfigure(self, change: m.Reconfigure) -> None:
         if change.param == Param.EXPECTED_VOTES:
             for node in self._members():
                 node.expected = change.value

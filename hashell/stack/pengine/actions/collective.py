@@ -24,16 +24,16 @@ def create_resource_actions(ws: WorkingSet, rsc: Resource) -> None:
     if rsc.variant == Variant.PRIMITIVE:
         create_primitive_actions(ws, rsc)
     elif rsc.variant == Variant.GROUP:
-        _group(ws, rsc)
+        _create_group_actions(ws, rsc)
     elif rsc.variant == Variant.CLONE:
-        _instances(ws, rsc, notify=True)
+        _create_instance_actions(ws, rsc, notify=True)
         if rsc.promotable:
-            _promotable(ws, rsc)
+            _create_promotable_actions(ws, rsc)
     else:
-        _bundle(ws, rsc)
+        _create_bundle_actions(ws, rsc)
 
 
-def _group(ws: WorkingSet, group: Resource) -> None:
+def _create_group_actions(ws: WorkingSet, group: Resource) -> None:
     for member in group.children:
         create_resource_actions(ws, member)
     for task in ("start", "running", "stop", "stopped"):
@@ -43,7 +43,7 @@ def _group(ws: WorkingSet, group: Resource) -> None:
             pseudo_op(ws, group, task, True, True)
 
 
-class _State:
+class _InstanceActivity:
     """Tracks whether any instance of a clone or bundle is active, starting, stopping or restarting."""
 
     __slots__ = ("active", "starting", "stopping", "restarting")
@@ -69,8 +69,8 @@ class _State:
         self.restarting = self.restarting or (starting and stopping)
 
 
-def _instances(ws: WorkingSet, rsc: Resource, notify: bool) -> None:
-    state = _State()
+def _create_instance_actions(ws: WorkingSet, rsc: Resource, notify: bool) -> None:
+    state = _InstanceActivity()
     for instance in instances_of(rsc):
         create_resource_actions(ws, instance)
         state.collect(instance)
@@ -91,7 +91,7 @@ def _instances(ws: WorkingSet, rsc: Resource, notify: bool) -> None:
         order_notifications(ws, rsc, "stop", stop, stopped)
 
 
-def _promotable(ws: WorkingSet, clone: Resource) -> None:
+def _create_promotable_actions(ws: WorkingSet, clone: Resource) -> None:
     promoting = demoting = False
     for instance in clone.children:
         create_resource_actions(ws, instance)
@@ -112,12 +112,12 @@ def _promotable(ws: WorkingSet, clone: Resource) -> None:
         instance.priority = clone.priority
 
 
-def _bundle(ws: WorkingSet, bundle: Resource) -> None:
+def _create_bundle_actions(ws: WorkingSet, bundle: Resource) -> None:
     for replica in bundle.bundle.replicas:
         for part in (replica.ip, replica.container, replica.remote):
             if part is not None:
                 create_resource_actions(ws, part)
-    _instances(ws, bundle, notify=False)
+    _create_instance_actions(ws, bundle, notify=False)
     child = bundle.bundle.child
     if child is None:
         return

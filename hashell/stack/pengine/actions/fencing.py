@@ -42,7 +42,7 @@ def schedule_fencing_and_shutdowns(ws: WorkingSet) -> None:
                     relate(fencings[-1], op, Rel.ORDERED)
                 fencings.append(op)
         elif node.online and node.shutdown and not node.is_pacemaker_remote():
-            op = _shutdown(ws, node)
+            op = _schedule_shutdown(ws, node)
             if node is ws.dc_node:
                 dc_down = op
             else:
@@ -64,7 +64,7 @@ def _order_dc(ws: WorkingSet, dc_down: Action, fencings: list[Action], shutdowns
         relate(fencings[-1], dc_down, Rel.ORDERED)
 
 
-def _shutdown(ws: WorkingSet, node: Node) -> Action:
+def _schedule_shutdown(ws: WorkingSet, node: Node) -> Action:
     action = singleton(ws, f"do_shutdown-{node.name}", "do_shutdown", node, False)
     action.meta["op_no_wait"] = "true"
     for stop in reversed(list(ws.actions)):
@@ -98,12 +98,12 @@ def _order_starts(rsc: Resource, fencing: Action) -> None:
             action.needs == Needs.QUORUM
             and action.task == "start"
             and node.id in rsc.allowed_nodes
-            and not _known_on(rsc, node)
+            and not _is_probed_on(rsc, node)
         ):
             relate(fencing, action, Rel.ORDERED | Rel.UNRUNNABLE_FIRST_BLOCKS)
 
 
-def _known_on(rsc: Resource, node: Node) -> bool:
+def _is_probed_on(rsc: Resource, node: Node) -> bool:
     """Return whether the resource, or its anonymous clone parent, has been probed on the node."""
     if node.id in rsc.probed_nodes:
         return True

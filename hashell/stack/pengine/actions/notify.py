@@ -40,7 +40,7 @@ def order_notifications(
     table: dict[str, Notification] = clone.scratch.setdefault("notify", {})
     if task in table:
         return
-    table[task] = notification(ws, clone, task, action, complete)
+    table[task] = _build_notification(ws, clone, task, action, complete)
 
     def order(first: str, then: str) -> None:
         one, two = table.get(first), table.get(then)
@@ -57,7 +57,9 @@ def order_notifications(
         order("demote", "stop")
 
 
-def _note_op(ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str, about: str, optional: bool) -> Action:
+def _create_notify_pseudo_op(
+    ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str, about: str, optional: bool
+) -> Action:
     """Create a notification pseudo-action. `about` is the task name used in its operation key."""
     action = new_action(ws, rsc, f"{rsc.id}_{kind}_notify_{about}_0", task, None, optional)
     action.flags |= Act.PSEUDO
@@ -68,22 +70,24 @@ def _note_op(ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str
     return action
 
 
-def notification(
+def _build_notification(
     ws: WorkingSet, rsc: Resource, task: str, action: Action | None, complete: Action | None
 ) -> Notification:
     """Create the notification pseudo-actions that run before `action` and after `complete` (section 15.1)."""
     note = Notification(task)
     if action is not None:
-        note.pre = _note_op(ws, rsc, "pre", "notify", task, action.task, action.optional)
+        note.pre = _create_notify_pseudo_op(ws, rsc, "pre", "notify", task, action.task, action.optional)
         note.pre.flags |= Act.RUNNABLE
-        note.pre_done = _note_op(ws, rsc, "confirmed-pre", "notified", task, action.task, action.optional)
+        note.pre_done = _create_notify_pseudo_op(
+            ws, rsc, "confirmed-pre", "notified", task, action.task, action.optional
+        )
         note.pre_done.flags |= Act.RUNNABLE
         relate(note.pre, note.pre_done, Rel.ORDERED)
         relate(note.pre_done, action, Rel.ORDERED)
     if complete is not None:
         optional = complete.optional
-        note.post = _note_op(ws, rsc, "post", "notify", task, complete.task, optional)
-        note.post_done = _note_op(ws, rsc, "confirmed-post", "notified", task, complete.task, optional)
+        note.post = _create_notify_pseudo_op(ws, rsc, "post", "notify", task, complete.task, optional)
+        note.post_done = _create_notify_pseudo_op(ws, rsc, "confirmed-post", "notified", task, complete.task, optional)
         for step in (note.post, note.post_done):
             step.priority = INF
             step.flags = step.flags & ~Act.RUNNABLE | complete.flags & Act.RUNNABLE
@@ -105,10 +109,10 @@ def create_notifications(ws: WorkingSet, clone: Resource) -> None:
             continue
         _collect(note, clone, True)
         _add_keys(ws, clone, note)
-        _create(ws, clone, note)
+        _create_notify_actions(ws, clone, note)
 
 
-def _put(note: Notification, name: str, rsc: Resource, node: Node | None) -> None:
+def _add_list_entry(note: Notification, name: str, rsc: Resource, node: Node | None) -> None:
     note.lists.setdefault(name, []).append((rsc, node))
 
 
@@ -120,23 +124,23 @@ def _collect(note: Notification, rsc: Resource, activity: bool) -> None:
     if activity:
         node = rsc.active_nodes[0] if rsc.active_nodes else None
         if rsc.orig_role == Role.STOPPED:
-            _put(note, "inactive", rsc, node)
+            _add_list_entry(note, "inactive", rsc, node)
         elif rsc.orig_role == Role.STARTED:
-            _put(note, "active", rsc, node)
+            _add_list_entry(note, "active", rsc, node)
         elif rsc.orig_role == Role.UNPROMOTED:
-            _put(note, "unpromoted", rsc, node)
-            _put(note, "active", rsc, node)
+            _add_list_entry(note, "unpromoted", rsc, node)
+            _add_list_entry(note, "active", rsc, node)
         elif rsc.orig_role == Role.PROMOTED:
-            _put(note, "promoted", rsc, node)
-            _put(note, "active", rsc, node)
+            _add_list_entry(note, "promoted", rsc, node)
+            _add_list_entry(note, "active", rsc, node)
     for action in reversed(rsc.actions):
         if action.optional or action.node is None or action.task not in _TASKS:
             continue
         if action.runnable or (action.task == "stop" and action.node.unclean):
-            _put(note, action.task, rsc, action.node)
+            _add_list_entry(note, action.task, rsc, action.node)
 
 
-def _texts(entries: list[tuple[Resource, Node | None]] | None) -> tuple[str, str]:
+def _format_notify_lists(entries: list[tuple[Resource, Node | None]] | None) -> tuple[str, str]:
     """Return space-separated resource ids and node names, sorted, one entry per resource. An empty list gives " "."""
     if not entries:
         return " ", " "
@@ -167,7 +171,7 @@ _KEYS = (
 def _add_keys(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
     """Build the `notify_*` variables, and make the notification required if any instance performs its task."""
     for name, labels in _KEYS:
-        resources, nodes = _texts(note.lists.get(name))
+        resources, nodes = _format_notify_lists(note.lists.get(name))
         for label in labels:
             note.keys.append((f"notify_{label}_resource", resources))
             if name != "inactive":
@@ -195,10 +199,10 @@ def _host_names(ws: WorkingSet) -> list[str]:
     return names
 
 
-def _create(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
+def _create_notify_actions(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
     if rsc.children:
         for child in rsc.children:
-            _create(ws, child, note)
+            _create_notify_actions(ws, child, note)
         return
     for action in reversed(rsc.actions):
         if not action.optional and action.node is not None and action.task in _TASKS:
@@ -207,12 +211,12 @@ def _create(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
         return
     if note.task in ("stop", "demote"):
         if rsc.orig_role != Role.STOPPED:
-            _notify_leaving(ws, rsc, note)
+            _notify_stop_or_demote(ws, rsc, note)
     elif rsc.next_role != Role.STOPPED:
-        _notify_coming(ws, rsc, note)
+        _notify_start_or_promote(ws, rsc, note)
 
 
-def _notify_leaving(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
+def _notify_stop_or_demote(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
     stop = newest_action(rsc, task="stop")
     for node in rsc.active_nodes:
         if stop is not None and stop.pseudo and (node.unclean or node.remote_reset):
@@ -222,7 +226,7 @@ def _notify_leaving(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
             _notify_one(ws, rsc, node, note.post, note.post_done, note)
 
 
-def _notify_coming(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
+def _notify_start_or_promote(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
     start = newest_action(rsc, task="start")
     if start is not None and start.node is not None and start.node.is_pacemaker_remote():
         connection = start.node.remote
@@ -272,10 +276,10 @@ def _hold_monitors(rsc: Resource, done: Action) -> None:
 
 def notify_after_fencing(ws: WorkingSet, rsc: Resource, stop: Action, fencing: Action) -> None:
     """Schedule post-stop notifications to the peers of an instance whose node is fenced (section 15.4)."""
-    note = notification(ws, rsc, "stop", None, fencing)
+    note = _build_notification(ws, rsc, "stop", None, fencing)
     top = rsc.top()
     _collect(note, top, False)
     node = stop.node.name if stop.node is not None else " "
     note.keys.append(("notify_stop_resource", rsc.id))
     note.keys.append(("notify_stop_uname", node))
-    _create(ws, top, note)
+    _create_notify_actions(ws, top, note)

@@ -77,7 +77,7 @@ def create_primitive_actions(ws: WorkingSet, rsc: Resource) -> None:
     rsc.restarting = True
     _restart(ws, rsc, need_stop, need_promote, target)
     rsc.restarting = False
-    _transition(ws, rsc, target)
+    _schedule_role_change(ws, rsc, target)
     create_recurring(ws, rsc)
     if migrate:
         assert current is not None and target is not None
@@ -123,27 +123,29 @@ def _restart(ws: WorkingSet, rsc: Resource, need_stop: bool, need_promote: bool,
     role = rsc.orig_role
     while role != Role.STOPPED:
         following = _STEP[role][Role.STOPPED]
-        if not _step(ws, rsc, role, following, target, not need_stop):
+        if not _schedule_role_step(ws, rsc, role, following, target, not need_stop):
             break
         role = following
     while rsc.orig_role <= rsc.next_role and role != rsc.orig_role and not rsc.blocked:
         following = _STEP[role][rsc.orig_role]
         optional = not need_stop and not (following == Role.PROMOTED and need_promote)
-        if not _step(ws, rsc, role, following, target, optional):
+        if not _schedule_role_step(ws, rsc, role, following, target, optional):
             break
         role = following
 
 
-def _transition(ws: WorkingSet, rsc: Resource, target: Node | None) -> None:
+def _schedule_role_change(ws: WorkingSet, rsc: Resource, target: Node | None) -> None:
     role = rsc.orig_role
     while role != rsc.next_role:
         following = _STEP[role][rsc.next_role]
-        if not _step(ws, rsc, role, following, target, False):
+        if not _schedule_role_step(ws, rsc, role, following, target, False):
             break
         role = following
 
 
-def _step(ws: WorkingSet, rsc: Resource, role: int, following: int, node: Node | None, optional: bool) -> bool:
+def _schedule_role_step(
+    ws: WorkingSet, rsc: Resource, role: int, following: int, node: Node | None, optional: bool
+) -> bool:
     """Create the actions for a single role change. Return False if no operation performs that change."""
     task = _OPERATION.get((role, following))
     if task is None:
@@ -159,7 +161,7 @@ def _step(ws: WorkingSet, rsc: Resource, role: int, following: int, node: Node |
     return True
 
 
-def _expected(rsc: Resource, node: Node | None) -> bool:
+def _is_expected_node(rsc: Resource, node: Node | None) -> bool:
     """Return whether `node` is where a multiply active resource keeps running under `stop_unexpected`."""
     return (
         rsc.stop_unexpected
@@ -174,7 +176,7 @@ def _expected(rsc: Resource, node: Node | None) -> bool:
 def _stop(ws: WorkingSet, rsc: Resource, optional: bool) -> None:
     target = rsc.next_node
     for node in list(rsc.active_nodes):
-        if _expected(rsc, node):
+        if _is_expected_node(rsc, node):
             continue
         if rsc.partial_migration_target is not None:
             if node is rsc.partial_migration_target and node is target:
@@ -197,14 +199,14 @@ def _start(ws: WorkingSet, rsc: Resource, node: Node | None, optional: bool) -> 
     order_vs_unfencing(ws, rsc, node, start, Rel.FIRST_IMPLIES_THEN)
     if start.flags & Act.RUNNABLE and not optional:
         start.flags &= ~Act.OPTIONAL
-    if _expected(rsc, node):
+    if _is_expected_node(rsc, node):
         start.flags |= Act.PSEUDO
 
 
 def _promote(ws: WorkingSet, rsc: Resource, node: Node | None, optional: bool) -> None:
     if all(start.runnable for start in find_actions(rsc, op_key(rsc, "start"), node)):
         promote = rsc_op(ws, rsc, "promote", node, optional)
-        if _expected(rsc, node):
+        if _is_expected_node(rsc, node):
             promote.flags |= Act.PSEUDO
         return
     for promote in find_actions(rsc, op_key(rsc, "promote"), node):
@@ -213,5 +215,5 @@ def _promote(ws: WorkingSet, rsc: Resource, node: Node | None, optional: bool) -
 
 def _demote(ws: WorkingSet, rsc: Resource, optional: bool) -> None:
     for node in list(rsc.active_nodes):
-        if not _expected(rsc, node):
+        if not _is_expected_node(rsc, node):
             rsc_op(ws, rsc, "demote", node, optional)

@@ -75,13 +75,13 @@ def _leaf_probe(ws: WorkingSet, rsc: Resource, node: Node) -> bool:
     if (entry.probe_mode if entry is not None else node.probe_mode) == ProbeMode.NEVER:
         return False
     top = rsc.top()
-    if node.is_guest() and _guest_prevents(ws, node, top):
+    if node.is_guest() and _guest_prevents_probe(ws, node, top):
         return False
-    _create(ws, rsc, node, top if top.variant == Variant.CLONE else rsc)
+    _schedule_probe(ws, rsc, node, top if top.variant == Variant.CLONE else rsc)
     return True
 
 
-def _guest_prevents(ws: WorkingSet, node: Node, top: Resource) -> bool:
+def _guest_prevents_probe(ws: WorkingSet, node: Node, top: Resource) -> bool:
     """Return whether a guest node cannot be probed because it is down or about to stop.
 
     If so, order the start of `top` after the launcher's probe or stop, since the resource may be active in the guest.
@@ -105,7 +105,7 @@ def _guest_prevents(ws: WorkingSet, node: Node, top: Resource) -> bool:
     return False
 
 
-def _create(ws: WorkingSet, rsc: Resource, node: Node, top: Resource) -> None:
+def _schedule_probe(ws: WorkingSet, rsc: Resource, node: Node, top: Resource) -> None:
     probe = rsc_op(ws, rsc, "monitor", node, False)
     probe.flags &= ~Act.OPTIONAL
     order_vs_unfencing(ws, rsc, node, probe, Rel.ORDERED)

@@ -80,12 +80,12 @@ def _start_before_stops_elsewhere(ws: WorkingSet, rsc: Resource, node: Node, con
             new_ordering(ws, (connection, "start"), other, Rel.ORDERED)
 
 
-def _start_then(ws: WorkingSet, connection: Resource, action: Action, extra: int = 0) -> None:
+def _order_after_start(ws: WorkingSet, connection: Resource, action: Action, extra: int = 0) -> None:
     flags = Rel.GUEST_ALLOWED | Rel.UNRUNNABLE_FIRST_BLOCKS | extra
     new_ordering(ws, (connection, "start"), action, flags)
 
 
-def _then_stop(ws: WorkingSet, action: Action, connection: Resource, extra: int = 0) -> None:
+def _order_before_stop(ws: WorkingSet, action: Action, connection: Resource, extra: int = 0) -> None:
     flags = Rel.GUEST_ALLOWED | extra
     new_ordering(ws, action, (connection, "stop"), flags)
 
@@ -94,29 +94,29 @@ def _order_on_remote(ws: WorkingSet, action: Action, node: Node, connection: Res
     state = remote_state(node)
     task = "stop" if action.task in ("migrate_to", "migrate_from") else action.task
     if task in ("start", "promote"):
-        _start_then(ws, connection, action, Rel.FIRST_IMPLIES_THEN if state == "failed" else 0)
+        _order_after_start(ws, connection, action, Rel.FIRST_IMPLIES_THEN if state == "failed" else 0)
     elif task == "stop":
         if state == "alive":
-            _then_stop(ws, action, connection, Rel.THEN_IMPLIES_FIRST)
+            _order_before_stop(ws, action, connection, Rel.THEN_IMPLIES_FIRST)
         elif state == "failed":
             fence_node(ws, node, "resources are active but connection is unrecoverable", False)
         elif connection.next_role == Role.STOPPED:
-            _then_stop(ws, action, connection, Rel.THEN_IMPLIES_FIRST)
+            _order_before_stop(ws, action, connection, Rel.THEN_IMPLIES_FIRST)
         else:
-            _start_then(ws, connection, action)
+            _order_after_start(ws, connection, action)
     elif task == "demote":
         if state in ("resting", "unknown"):
-            _start_then(ws, connection, action)
+            _order_after_start(ws, connection, action)
     elif action.interval_ms:
-        _start_then(ws, connection, action, Rel.FIRST_IMPLIES_THEN)
+        _order_after_start(ws, connection, action, Rel.FIRST_IMPLIES_THEN)
     else:
         if task == "monitor" and state == "failed":
             reason = "resources are in unknown state and connection is unrecoverable"
             fence_node(ws, node, reason, False)
         if current_node(connection) is not None and state == "stopped":
-            _then_stop(ws, action, connection, Rel.UNRUNNABLE_FIRST_BLOCKS)
+            _order_before_stop(ws, action, connection, Rel.UNRUNNABLE_FIRST_BLOCKS)
         else:
-            _start_then(ws, connection, action)
+            _order_after_start(ws, connection, action)
 
 
 def _order_on_guest(ws: WorkingSet, action: Action, node: Node, connection: Resource, launcher: Resource) -> None:
@@ -124,15 +124,15 @@ def _order_on_guest(ws: WorkingSet, action: Action, node: Node, connection: Reso
         fence_node(ws, node, "container failed", False)
     task = "stop" if action.task in ("migrate_to", "migrate_from") else action.task
     if task in ("start", "promote"):
-        _start_then(ws, launcher, action, Rel.FIRST_IMPLIES_THEN)
-        _start_then(ws, connection, action)
+        _order_after_start(ws, launcher, action, Rel.FIRST_IMPLIES_THEN)
+        _order_after_start(ws, connection, action)
     elif task in ("stop", "demote"):
         if not launcher.failed:
-            _then_stop(ws, action, connection)
+            _order_before_stop(ws, action, connection)
     elif action.interval_ms and task in ("monitor", "notify"):
-        _start_then(ws, connection, action, Rel.FIRST_IMPLIES_THEN)
+        _order_after_start(ws, connection, action, Rel.FIRST_IMPLIES_THEN)
     elif not action.interval_ms:
-        _start_then(ws, connection, action)
+        _order_after_start(ws, connection, action)
 
 
 _BEGAN_TASKS = frozenset({"cancel", "stop", "demote", "migrate_to", "migrate_from"})

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values import INT_MAX
 from hashell.stack.pengine.kinds import Act, Role, Variant
-from hashell.stack.pengine.nodes import amount, usable
+from hashell.stack.pengine.nodes import is_usable, utilization_value
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode
@@ -27,7 +27,7 @@ def assign_resource(
         return changed
     if not force and entry is not None:
         node = entry.node
-        if entry.score < 0 or (not usable(entry) and not node.is_guest()):
+        if entry.score < 0 or (not is_usable(entry) and not node.is_guest()):
             if stop_if_fail:
                 rsc.next_role = Role.STOPPED
             entry = None
@@ -80,5 +80,5 @@ def unassign(ws: WorkingSet, rsc: Resource) -> None:
 
 def _consume(node: Node, rsc: Resource, sign: int) -> None:
     for name in rsc.utilization:
-        value = amount(node.utilization, name) + sign * amount(rsc.utilization, name)
+        value = utilization_value(node.utilization, name) + sign * utilization_value(rsc.utilization, name)
         node.utilization[name] = str(max(-INT_MAX - 1, min(INT_MAX, value)))

@@ -15,7 +15,14 @@ from hashell.stack.pengine.assign.compatible import compatible_instance
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.nodes import any_usable, copy_table, sort_entries
-from hashell.stack.pengine.queries import ASSIGNED, any_leaf, instances_of, matches, role_of, single_location
+from hashell.stack.pengine.queries import (
+    ASSIGNED,
+    has_flag_recursive,
+    instance_matches,
+    instances_of,
+    role_of,
+    single_location,
+)
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Colocation, Node, Resource, ScoredNode
@@ -35,7 +42,7 @@ def role_resource(rsc: Resource) -> Resource:
     return rsc
 
 
-def affects(dependent: Resource, primary: Resource, coloc: Colocation, preview: bool = False) -> int:
+def colocation_affects(dependent: Resource, primary: Resource, coloc: Colocation, preview: bool = False) -> int:
     """Return whether the colocation currently affects the dependent's location, its role or nothing (`AFFECTS_*`)."""
     if not preview and primary.unassigned:
         return AFFECTS_NOTHING
@@ -74,7 +81,7 @@ def apply_colocation(
 
 
 def _primitive_primary(dependent: Resource, primary: Resource, coloc: Colocation) -> int:
-    effect = affects(dependent, primary, coloc)
+    effect = colocation_affects(dependent, primary, coloc)
     if effect == AFFECTS_ROLE:
         return _apply_to_priority(dependent, primary, coloc)
     if effect == AFFECTS_LOCATION:
@@ -159,7 +166,7 @@ def per_node_max(rsc: Resource) -> int:
     return rsc.bundle.nreplicas_per_host if rsc.variant == Variant.BUNDLE else 1
 
 
-def _interleaved(coloc: Colocation) -> bool:
+def _is_interleaved(coloc: Colocation) -> bool:
     dependent = coloc.dependent
     return (
         dependent.variant in (Variant.CLONE, Variant.BUNDLE)
@@ -171,11 +178,11 @@ def _interleaved(coloc: Colocation) -> bool:
 def _clone_primary(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation, for_dependent: bool) -> int:
     if clone.promotable and coloc.primary_role != Role.UNKNOWN:
         if dependent.unassigned:
-            _attract(dependent, clone, coloc)
+            _score_by_primary_role(dependent, clone, coloc)
             return 0
         if coloc.dependent_role == Role.PROMOTED:
-            return _promote_along(ws, dependent, clone, coloc)
-    if _interleaved(coloc):
+            return _adjust_promotion_priority(ws, dependent, clone, coloc)
+    if _is_interleaved(coloc):
         instance = compatible_instance(ws, dependent, clone)
         if instance is not None:
             return apply_colocation(ws, dependent, instance, coloc, for_dependent)
@@ -186,7 +193,9 @@ def _clone_primary(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: 
         return 0
     if coloc.score >= INF:
         where = [
-            single_location(instance, ASSIGNED) for instance in clone.children if not any_leaf(instance, "blocked")
+            single_location(instance, ASSIGNED)
+            for instance in clone.children
+            if not has_flag_recursive(instance, "blocked")
         ]
         restrict(dependent, [node for node in where if node is not None])
         return 0
@@ -224,7 +233,7 @@ def _bundle_primary(
             total = add_scores(total, apply_colocation(ws, dependent, container, coloc, False))
             continue
         where = container.assigned_node
-        if where is None or any_leaf(container, "blocked"):
+        if where is None or has_flag_recursive(container, "blocked"):
             continue
         if coloc.primary_role >= Role.PROMOTED and (replica.child is None or replica.child.next_role < Role.PROMOTED):
             continue
@@ -262,7 +271,7 @@ def _container_on(bundle: Resource, node: Node | None) -> Resource | None:
     if node is None:
         return None
     for container in instances_of(bundle):
-        if matches(container, node, Role.UNKNOWN, False):
+        if instance_matches(container, node, Role.UNKNOWN, False):
             return container
     return None
 
@@ -273,7 +282,7 @@ def _assigned_entry(rsc: Resource) -> ScoredNode | None:
     return next((leaf.assigned_node for leaf in rsc.leaves() if leaf.assigned_node is not None), None)
 
 
-def _attract(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
+def _score_by_primary_role(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
     """Score an unassigned dependent's nodes by where clone instances will have the primary role (section 8.5)."""
     found: list[ScoredNode] = []
     for instance in clone.children:
@@ -293,7 +302,7 @@ def _attract(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
         own.score = -INF if match is None else add_scores(own.score, match.score)
 
 
-def _promote_along(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> int:
+def _adjust_promotion_priority(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> int:
     """Adjust the dependent's promotion priority by whether a matching clone instance has the primary role.
 
     Return the adjustment (section 8.5).

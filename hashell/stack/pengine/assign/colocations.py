@@ -11,14 +11,14 @@ from hashell.stack.pengine.queries import node_attribute
 from hashell.stack.pengine.state import Colocation, Node, Resource
 
 
-def this_with(rsc: Resource) -> list[Colocation]:
+def colocations_as_dependent(rsc: Resource) -> list[Colocation]:
     """Return the colocations in which `rsc` is the dependent, including those from ancestors and group members."""
     items: list[Colocation] = []
     _collect(rsc, rsc, items, True)
     return items
 
 
-def with_this(rsc: Resource) -> list[Colocation]:
+def colocations_as_primary(rsc: Resource) -> list[Colocation]:
     """Return the colocations in which `rsc` is the primary, including those from ancestors and group members."""
     items: list[Colocation] = []
     _collect(rsc, rsc, items, False)
@@ -39,7 +39,7 @@ def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: 
         _add(items, own, dependent)
         if rsc.parent is not None:
             _collect(rsc.parent, orig, items, dependent)
-    elif _bundle_speaks_for(rsc, orig):
+    elif _bundle_colocations_apply(rsc, orig):
         _add(items, own, dependent)
 
 
@@ -84,7 +84,7 @@ def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Coloc
             return
 
 
-def _bundle_speaks_for(bundle: Resource, orig: Resource) -> bool:
+def _bundle_colocations_apply(bundle: Resource, orig: Resource) -> bool:
     """Return whether the bundle's colocations apply to `orig`, which is the bundle or a resource inside it."""
     if orig is bundle or orig.replica_container:
         return True

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.kinds import Role
 from hashell.stack.pengine.nodes import sort_entries
-from hashell.stack.pengine.queries import ACTIVE, ASSIGNED, instances_of, matches, single_location
+from hashell.stack.pengine.queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
@@ -32,7 +32,7 @@ def compatible_instance(
 
 def _on_node(ws: WorkingSet, collective: Resource, node: Node, role: int, current: bool) -> Resource | None:
     for instance in _by_location(ws, collective, current).get(node.id, ()):
-        if matches(instance, node, role, current):
+        if instance_matches(instance, node, role, current):
             return instance
     return None
 

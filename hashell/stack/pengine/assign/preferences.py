@@ -5,10 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.scores import add_scores
-from hashell.stack.pengine.assign.colocations import colocation_value, has_influence, this_with, with_this
+from hashell.stack.pengine.assign.colocations import (
+    colocation_value,
+    colocations_as_dependent,
+    colocations_as_primary,
+    has_influence,
+)
 from hashell.stack.pengine.kinds import INF, Variant
-from hashell.stack.pengine.nodes import any_usable, copy_table, node_ok, single
-from hashell.stack.pengine.unpack.criteria import apply_to_one
+from hashell.stack.pengine.nodes import any_usable, copy_table, is_node_available, to_single_precision
+from hashell.stack.pengine.unpack.criteria import add_location_scores
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Colocation, Resource, ScoredNode
@@ -27,7 +32,7 @@ def with_preferences(
     ws: WorkingSet, source: Resource, target: Resource, table: Table, coloc: Colocation, flags: int
 ) -> Table:
     """Return the target's node scores (`table`) merged with the preferences of the colocated `source`."""
-    result = _propagate(ws, source, target, table, coloc, single(coloc.score / INF), flags)
+    result = _propagate(ws, source, target, table, coloc, to_single_precision(coloc.score / INF), flags)
     assert result is not None
     return result
 
@@ -62,7 +67,7 @@ def _propagate(
         assert coloc is not None and target is not None
         _merge(ws, work, source, target, coloc, factor, bool(flags & NONNEGATIVE))
     if any_usable(work):
-        work = _follow(ws, source, target, work, factor, flags)
+        work = _follow_colocations(ws, source, target, work, factor, flags)
     elif flags & ACTIVE:
         source.updating_nodes = False
         return table
@@ -74,8 +79,10 @@ def _propagate(
     return work
 
 
-def _follow(ws: WorkingSet, source: Resource, target: Resource | None, work: Table, factor: float, flags: int) -> Table:
-    following = this_with(source) if flags & _THIS_WITH else with_this(source)
+def _follow_colocations(
+    ws: WorkingSet, source: Resource, target: Resource | None, work: Table, factor: float, flags: int
+) -> Table:
+    following = colocations_as_dependent(source) if flags & _THIS_WITH else colocations_as_primary(source)
     flags |= ACTIVE
     for coloc in following:
         if flags & _THIS_WITH:
@@ -84,7 +91,7 @@ def _follow(ws: WorkingSet, source: Resource, target: Resource | None, work: Tab
             if not has_influence(coloc):
                 continue
             other = coloc.dependent
-        other_factor = single(single(factor * coloc.score) / INF)
+        other_factor = to_single_precision(to_single_precision(factor * coloc.score) / INF)
         result = _propagate(ws, other, target, work, coloc, other_factor, flags)
         assert result is not None
         work = result
@@ -108,13 +115,13 @@ def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: b
         source.allowed_nodes = copy_table(allowed)
         for location in ws.location_constraints:
             if location.rsc is parent:
-                apply_to_one(source, location)
+                add_location_scores(source, location)
         table, source.allowed_nodes = source.allowed_nodes, allowed
     else:
         table = allowed
     best: dict[str | None, int] = {}
     for entry in table.values():
-        if entry.score > -INF and node_ok(entry.node):
+        if entry.score > -INF and is_node_available(entry.node):
             value = entry.node.id if by_name else colocation_value(entry.node, coloc.node_attribute, source)
             if entry.score > best.get(value, -INF):
                 best[value] = entry.score
@@ -148,7 +155,7 @@ def _merge(
             continue
         if entry.score == _UNUSABLE:
             continue
-        product = single(factor * score)
+        product = to_single_precision(factor * score)
         delta = int(product - 0.5 if product < 0 else product + 0.5)
         if delta == 0 and score != 0:
             delta = (factor > 0) - (factor < 0)

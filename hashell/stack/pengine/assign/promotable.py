@@ -8,14 +8,14 @@ from hashell.model.clusteroptions import COUNT_RESTING
 from hashell.model.ids import base_name
 from hashell.model.scores import add_scores, parse_score
 from hashell.stack.pengine.assign.colocate import apply_colocation
-from hashell.stack.pengine.assign.colocations import has_influence, this_with, with_this
+from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.listing import show_promotion
 from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, with_preferences
 from hashell.stack.pengine.assign.sortinstances import instance_comparison
 from hashell.stack.pengine.kinds import INF, QuorumPolicy, Role
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.mergesort import merge_sort
-from hashell.stack.pengine.nodes import node_ok
+from hashell.stack.pengine.nodes import is_node_available
 from hashell.stack.pengine.queries import ASSIGNED, location_nodes, node_attribute, role_of, single_location
 from hashell.stack.pengine.unpack.locations import ban
 
@@ -31,7 +31,7 @@ def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:
     clone.clone.added_promotion_scores = True
     for instance in clone.children:
         for entry in instance.allowed_nodes.values():
-            if not node_ok(entry.node):
+            if not is_node_available(entry.node):
                 continue
             score, _ = promotion_score(instance, entry.node)
             if score > 0:
@@ -99,7 +99,7 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
     for instance in clone.children:
         _set_priority(ws, clone, instance)
     _sort(ws, clone)
-    resting = list(filter(_rests_promoted, clone.children)) if COUNT_RESTING in ws.options else []
+    resting = list(filter(_is_promoted_in_maintenance, clone.children)) if COUNT_RESTING in ws.options else []
     promoted = len(resting)
     for instance in clone.children:
         if instance in resting:
@@ -108,7 +108,7 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
             promoted += _set_role(ws, clone, instance, promoted)
 
 
-def _rests_promoted(instance: Resource) -> bool:
+def _is_promoted_in_maintenance(instance: Resource) -> bool:
     """Return whether the instance is a group with a promoted member on a node in maintenance mode."""
     members = (member for member in instance.children if member.orig_role == Role.PROMOTED)
     return any(node.maintenance for member in members for node in member.active_nodes)
@@ -139,7 +139,7 @@ def _set_priority(ws: WorkingSet, clone: Resource, instance: Resource) -> None:
                 if entry.node is node:
                     instance.priority = add_scores(instance.priority, entry.score)
                     break
-    for coloc in this_with(instance):
+    for coloc in colocations_as_dependent(instance):
         before = instance.priority
         apply_colocation(ws, instance, coloc.primary, coloc, True)
         if ws.ledger is not None and instance.priority != before:
@@ -158,7 +158,7 @@ def _sort(ws: WorkingSet, clone: Resource) -> None:
             entry = clone.allowed_nodes.get(node.id)
             if entry is not None:
                 entry.score = add_scores(instance.promotion_priority, entry.score)
-    for coloc in with_this(clone):
+    for coloc in colocations_as_primary(clone):
         if coloc.primary_role == Role.PROMOTED and has_influence(coloc):
             flags = ACTIVE | NONNEGATIVE
             clone.allowed_nodes = with_preferences(ws, coloc.dependent, clone, clone.allowed_nodes, coloc, flags)
@@ -221,7 +221,7 @@ def _promotion_node(rsc: Resource) -> ScoredNode | None:
     if not rsc.managed:
         if role_of(rsc, True) != Role.PROMOTED:
             return None
-    elif rsc.priority < 0 or not node_ok(node, guest=True):
+    elif rsc.priority < 0 or not is_node_available(node, guest=True):
         return None
     clone = rsc.top()
     entry = clone.allowed_nodes.get(node.id)

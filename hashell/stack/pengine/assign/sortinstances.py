@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.colocations import has_influence, this_with, with_this
+from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.preferences import NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.mergesort import merge_sort
-from hashell.stack.pengine.nodes import node_ok
-from hashell.stack.pengine.queries import active_node, any_leaf, current_node, instance_number
+from hashell.stack.pengine.nodes import is_node_available
+from hashell.stack.pengine.queries import active_node, current_node, has_flag_recursive, instance_number
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode
@@ -51,15 +51,15 @@ def _colocation_score(ws: WorkingSet, instance: Resource) -> int:
     current = current_node(instance)
     assert current is not None
     table: Table = {current.id: current.copy()}
-    for coloc in this_with(instance):
+    for coloc in colocations_as_dependent(instance):
         table = with_preferences(ws, coloc.primary, instance, table, coloc, 0)
-    for coloc in with_this(instance):
+    for coloc in colocations_as_primary(instance):
         if has_influence(coloc, instance):
             table = with_preferences(ws, coloc.dependent, instance, table, coloc, NONNEGATIVE)
     return table[current.id].score
 
 
-def _place(instance: Resource) -> tuple[Node | None, int, bool]:
+def _current_placement(instance: Resource) -> tuple[Node | None, int, bool]:
     """Return the instance's current node (None if banned), its number of active nodes, and whether it may stay."""
     node, count, _ = active_node(instance)
     if node is not None:
@@ -74,8 +74,8 @@ def _prefer(one: bool, two: bool) -> int:
 
 
 def _compare(one: Resource, two: Resource, colocation_score: Callable[[Resource], int]) -> int:
-    node1, count1, allowed1 = _place(one)
-    node2, count2, allowed2 = _place(two)
+    node1, count1, allowed1 = _current_placement(one)
+    node2, count2, allowed2 = _current_placement(two)
     if count1 and count2 and count1 != count2:
         return -1 if count1 < count2 else 1
     if allowed1 != allowed2:
@@ -84,7 +84,7 @@ def _compare(one: Resource, two: Resource, colocation_score: Callable[[Resource]
         return -1 if one.priority > two.priority else 1
     if node1 is None or node2 is None:
         return _prefer(node1 is not None, node2 is not None)
-    ok1, ok2 = node_ok(node1), node_ok(node2)
+    ok1, ok2 = is_node_available(node1), is_node_available(node2)
     if ok1 != ok2:
         return _prefer(ok1, ok2)
     entry1, entry2 = parent_entry(one, node1), parent_entry(two, node2)
@@ -92,7 +92,7 @@ def _compare(one: Resource, two: Resource, colocation_score: Callable[[Resource]
         return _prefer(entry1 is not None, entry2 is not None)
     if entry1.count != entry2.count:
         return -1 if entry1.count < entry2.count else 1
-    failed1, failed2 = any_leaf(one, "failed"), any_leaf(two, "failed")
+    failed1, failed2 = has_flag_recursive(one, "failed"), has_flag_recursive(two, "failed")
     if failed1 != failed2:
         return _prefer(failed2, failed1)
     score1, score2 = colocation_score(one), colocation_score(two)

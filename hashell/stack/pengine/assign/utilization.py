@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.colocate import AFFECTS_LOCATION, affects
-from hashell.stack.pengine.assign.colocations import this_with, with_this
+from hashell.stack.pengine.assign.colocate import AFFECTS_LOCATION, colocation_affects
+from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary
 from hashell.stack.pengine.hashorder import iteration_order
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Kind
-from hashell.stack.pengine.nodes import amount, compare_capacity, usable
+from hashell.stack.pengine.nodes import compare_capacity, is_usable, utilization_value
 from hashell.stack.pengine.unpack.locations import ban
 
 if TYPE_CHECKING:
@@ -34,25 +34,25 @@ def limit_by_utilization(ws: WorkingSet, rsc: Resource) -> Node | None:
     for other in together:
         if other.unassigned:
             _add_demand(needed, other, together)
-    own = {name: amount(rsc.utilization, name) for name in rsc.utilization}
+    own = {name: utilization_value(rsc.utilization, name) for name in rsc.utilization}
     most_capable: Node | None = None
     any_capable = False
     for key in iteration_order(rsc.allowed_nodes):
         entry = rsc.allowed_nodes[key]
-        if not usable(entry):
+        if not is_usable(entry):
             continue
         any_capable = any_capable or has_room(entry.node, needed)
         if most_capable is None or compare_capacity(entry.node, most_capable) < 0:
             most_capable = entry.node
     wanted = needed if any_capable else own
     for entry in list(rsc.allowed_nodes.values()):
-        if usable(entry) and not has_room(entry.node, wanted):
+        if is_usable(entry) and not has_room(entry.node, wanted):
             ban(ws, rsc, entry.node, Kind.CAPACITY)
     return None if any_capable else most_capable
 
 
 def has_room(node: Node, needed: dict[str, int]) -> bool:
-    return all(value <= amount(node.utilization, name) for name, value in needed.items())
+    return all(value <= utilization_value(node.utilization, name) for name, value in needed.items())
 
 
 def colocated_resources(rsc: Resource, orig: Resource) -> list[Resource]:
@@ -74,15 +74,19 @@ def _collect(rsc: Resource, orig: Resource, found: list[Resource]) -> None:
             _collect(member, orig, found)
         return
     found.append(rsc)
-    for coloc in this_with(rsc):
+    for coloc in colocations_as_dependent(rsc):
         primary = coloc.primary
-        if primary is not orig and coloc.score == INF and affects(rsc, primary, coloc, True) == AFFECTS_LOCATION:
+        if (
+            primary is not orig
+            and coloc.score == INF
+            and colocation_affects(rsc, primary, coloc, True) == AFFECTS_LOCATION
+        ):
             _collect(primary, orig, found)
-    for coloc in with_this(rsc):
+    for coloc in colocations_as_primary(rsc):
         dependent = coloc.dependent
         if dependent is orig or (rsc.variant == Variant.CLONE and dependent.variant != Variant.CLONE):
             continue
-        if coloc.score == INF and affects(dependent, rsc, coloc, True) == AFFECTS_LOCATION:
+        if coloc.score == INF and colocation_affects(dependent, rsc, coloc, True) == AFFECTS_LOCATION:
             _collect(dependent, orig, found)
 
 
@@ -91,7 +95,7 @@ def _add_demand(needed: dict[str, int], rsc: Resource, together: list[Resource])
         return
     if rsc.variant == Variant.PRIMITIVE:
         for name in rsc.utilization:
-            needed[name] = needed.get(name, 0) + amount(rsc.utilization, name)
+            needed[name] = needed.get(name, 0) + utilization_value(rsc.utilization, name)
     elif rsc.variant == Variant.GROUP:
         in_clone = rsc.parent is not None and rsc.parent.variant == Variant.CLONE
         members = rsc.children if rsc.group.colocated or in_clone else rsc.children[:1]

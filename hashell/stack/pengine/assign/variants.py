@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.chosen import assign_resource, unassign
 from hashell.stack.pengine.assign.colocate import apply_colocation
-from hashell.stack.pengine.assign.colocations import has_influence, this_with, with_this
+from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.listing import show_scores
 from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.assign.promotable import add_promotion_scores, set_instance_roles
@@ -21,7 +21,7 @@ from hashell.stack.pengine.assign.utilization import limit_by_utilization
 from hashell.stack.pengine.create.colocations import new_colocation
 from hashell.stack.pengine.kinds import INF, QuorumPolicy, Role, Variant
 from hashell.stack.pengine.ledger import Kind, scores_of
-from hashell.stack.pengine.nodes import any_usable, best_entry, copy_table, node_ok, usable
+from hashell.stack.pengine.nodes import any_usable, best_entry, copy_table, is_node_available, is_usable
 from hashell.stack.pengine.queries import current_node, role_of
 from hashell.stack.pengine.unpack.criteria import threshold_reached
 from hashell.stack.pengine.unpack.locations import ban
@@ -79,11 +79,11 @@ def _assign_primitive(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_i
         _assign_best(ws, rsc, prefer, stop_if_fail)
     rsc.assigning = False
     if rsc.is_remote_connection:
-        _connection_assigned(ws, rsc)
+        _update_remote_node_state(ws, rsc)
     return rsc.assigned_node
 
 
-def _connection_assigned(ws: WorkingSet, rsc: Resource) -> None:
+def _update_remote_node_state(ws: WorkingSet, rsc: Resource) -> None:
     """Mark a remote node as online if its connection will run, or as shutting down if not."""
     node = ws.find_node(rsc.id)
     if node is None:
@@ -97,7 +97,7 @@ def _connection_assigned(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def _apply_colocations(ws: WorkingSet, rsc: Resource) -> None:
-    primaries, dependents = this_with(rsc), with_this(rsc)
+    primaries, dependents = colocations_as_dependent(rsc), colocations_as_primary(rsc)
     for mandatory in (True, False):
         for coloc in primaries:
             if (abs(coloc.score) >= INF) == mandatory:
@@ -143,7 +143,7 @@ def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fai
     chosen: ScoredNode | None = None
     if prefer is not None and best is not None:
         chosen = rsc.allowed_nodes.get(prefer.id)
-        if chosen is not None and (chosen.score < best.score or not usable(chosen)):
+        if chosen is not None and (chosen.score < best.score or not is_usable(chosen)):
             chosen = None
     if chosen is None and best is not None:
         chosen = _prefer_current(rsc, best, current)
@@ -155,9 +155,9 @@ def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> 
     parent = rsc.parent
     if parent is not None and parent.variant == Variant.CLONE and parent.unique:
         return chosen
-    if chosen.score <= 0 or not node_ok(chosen.node):
+    if chosen.score <= 0 or not is_node_available(chosen.node):
         return chosen
-    if current is None or current.score < 0 or not node_ok(current):
+    if current is None or current.score < 0 or not is_node_available(current):
         return chosen
     entry = rsc.allowed_nodes.get(current.id)
     return entry if entry is not None and entry.score == chosen.score else chosen
@@ -192,9 +192,9 @@ def _assign_clone(ws: WorkingSet, clone: Resource, prefer: Node | None, stop_if_
     clone.assigning = True
     if clone.promotable:
         add_promotion_scores(ws, clone)
-    for coloc in this_with(clone):
+    for coloc in colocations_as_dependent(clone):
         assign_any(ws, coloc.primary, prefer, stop_if_fail)
-    for coloc in with_this(clone):
+    for coloc in colocations_as_primary(clone):
         _apply_with_this(ws, clone, coloc)
     show_scores(ws, "pcmk__clone_assign", clone)
     sort_instances(ws, clone.children)
@@ -257,13 +257,13 @@ def _distribute(
     available = 0
     for entry in collective.allowed_nodes.values():
         entry.count = 0
-        available += node_ok(entry.node)
+        available += is_node_available(entry.node)
     optimal = max(1, max_total // available) if available else 1
     assigned = 0
     for instance in instances:
         if assigned >= max_total:
             break
-        current = _stays_on(instance, optimal)
+        current = _preferred_current_node(instance, optimal)
         if current is not None and _assign_early(ws, instance, current, max_per_node, max_total - assigned):
             assigned += 1
     for instance in instances:
@@ -275,11 +275,11 @@ def _distribute(
             assigned += 1
 
 
-def _stays_on(instance: Resource, optimal: int) -> Node | None:
+def _preferred_current_node(instance: Resource, optimal: int) -> Node | None:
     if not instance.active_nodes or not instance.unassigned or instance.failed:
         return None
     node = current_node(instance)
-    if node is None or node.score < 0 or not node_ok(node):
+    if node is None or node.score < 0 or not is_node_available(node):
         return None
     entry = parent_entry(instance, node)
     return None if entry is not None and entry.count >= optimal else node
@@ -290,7 +290,7 @@ def _ban_unavailable(ws: WorkingSet, instance: Resource, max_per_node: int) -> N
         owner = parent_entry(instance, entry.node)
         if (
             instance.removed
-            or not node_ok(entry.node)
+            or not is_node_available(entry.node)
             or owner is None
             or owner.score < 0
             or owner.count >= max_per_node
@@ -325,7 +325,7 @@ def _assign_early(ws: WorkingSet, instance: Resource, current: Node, max_per_nod
 
     Better-scoring nodes are reserved for other instances, up to `budget` of them.
     """
-    if not usable(instance.allowed_nodes.get(current.id)):
+    if not is_usable(instance.allowed_nodes.get(current.id)):
         return False
     saved = _save_tables(instance)
     mark = 0 if ws.ledger is None else ws.ledger.mark()

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.fencing import can_fence, fence_node
 from hashell.stack.pengine.create.singletons import add_action
 from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy, Role
-from hashell.stack.pengine.operations.configured import action_config, op_attributes
+from hashell.stack.pengine.operations.configured import configure_action, op_attributes
 from hashell.stack.pengine.queries import is_active
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ def _create(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | Non
     if task == "lrm_delete":
         action.flags |= Act.ON_DC
     action.interval_ms = int(key.rpartition("_")[2])
-    action_config(ws, rsc, action)
+    configure_action(ws, rsc, action)
     rsc.actions.append(action)
     rsc.actions_by_key.setdefault(key.lower(), []).append(action)
     rsc.actions_by_task.setdefault(task, []).append(action)

@@ -63,11 +63,11 @@ def new_colocation(
     insert_by_dependent(primary.with_this_colocations, coloc)
     ws.colocation_constraints.append(coloc)
     if score <= -INF:
-        _order_apart(ws, dependent, dependent_role, primary, primary_role)
-        _order_apart(ws, primary, primary_role, dependent, dependent_role)
+        _order_anti_colocated(ws, dependent, dependent_role, primary, primary_role)
+        _order_anti_colocated(ws, primary, primary_role, dependent, dependent_role)
 
 
-def _order_apart(ws: WorkingSet, first: Resource, first_role: int, then: Resource, then_role: int) -> None:
+def _order_anti_colocated(ws: WorkingSet, first: Resource, first_role: int, then: Resource, then_role: int) -> None:
     """Order anti-colocated resources so that `first` gives up its role on a node before `then` takes its role there."""
     lose = {Role.PROMOTED: ("demote",), Role.UNPROMOTED: ("stop", "promote")}.get(first_role, ("stop",))
     gain = {Role.PROMOTED: ("promote",), Role.UNPROMOTED: ("start", "demote")}.get(then_role, ("start",))

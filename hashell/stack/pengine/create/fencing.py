@@ -96,7 +96,7 @@ def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
     for device in reversed(unfencing_devices(ws)):
         agent = device.meta.get("type", "")
         data = fencing_digest(ws, device, agent, node)
-        changed = _changed(ws, device, agent, node, data) or changed
+        changed = _has_device_changed(ws, device, agent, node, data) or changed
         digests_all += f"{device.id}:{agent}:{data.digest_all},"
         digests_secure += f"{device.id}:{agent}:{data.digest_secure},"
     op.meta["digests-all"] = digests_all
@@ -104,7 +104,7 @@ def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
     return changed
 
 
-def _changed(ws: WorkingSet, device: Resource, agent: str, node: Node, data: DigestData) -> bool:
+def _has_device_changed(ws: WorkingSet, device: Resource, agent: str, node: Node, data: DigestData) -> bool:
     """Return whether the device's definition changed since it unfenced the node. Add a note for sanitized input."""
     if data.result == DigestResult.MISMATCH:
         if ws.sanitized:

@@ -16,7 +16,7 @@ from hashell.stack.pengine.graph.xml import action_element
 from hashell.stack.pengine.kinds import Act, Variant
 from hashell.stack.pengine.operations.digests import bundle_address, needs_address
 from hashell.stack.pengine.order.flags import action_flags
-from hashell.stack.pengine.order.inputs import belongs_in_graph, deduplicate_inputs, input_listed
+from hashell.stack.pengine.order.inputs import belongs_in_graph, deduplicate_inputs, should_list_input
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -115,7 +115,7 @@ def _add_action(steps: list[Step], action: Action) -> None:
     action.flags |= Act.ADDED_TO_GRAPH
     inputs: list[Action] = []
     for relation in action.before:
-        if input_listed(action, relation):
+        if should_list_input(action, relation):
             relation.graphed = True
             inputs.append(relation.action)
     steps.append((action, inputs))

@@ -211,7 +211,7 @@ def action_needs(rsc: Resource, name: str) -> int:
     return Needs.QUORUM if rsc.needs_quorum else Needs.NOTHING
 
 
-def action_config(ws: WorkingSet, rsc: Resource, action: Action) -> None:
+def configure_action(ws: WorkingSet, rsc: Resource, action: Action) -> None:
     """Set the action's `<op>` element, meta attributes and prerequisites from the configuration."""
     interval = action.interval_ms
     action.op_xml = find_op_by_key(rsc, action.key, action.task, interval)

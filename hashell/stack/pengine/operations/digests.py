@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.operation.digest import digested, operation_digest, parameters_digest
+from hashell.model.operation.digest import operation_digest, parameters_digest, select_digest_parameters
 from hashell.model.rules import compare_versions
 from hashell.stack.pengine.kinds import DigestResult
 from hashell.stack.pengine.operations.configured import find_op, op_attributes, op_meta
@@ -83,7 +83,7 @@ def _calculate(
             params.setdefault(name, value)
     if interval:
         params["CRM_meta_timeout"] = op_meta(ws, rsc, node, task, interval, op)["timeout"]
-    everything = digested(params, recurring=interval != 0)
+    everything = select_digest_parameters(params, recurring=interval != 0)
     data.digest_all = parameters_digest(everything)
     if ws.sanitized or rsc.fence_device:
         data.digest_secure = _secure_digest(ws, rsc, params, instance, recorded)

@@ -48,7 +48,7 @@ def belongs_in_graph(action: Action) -> bool:
     return node.online and not node.unclean
 
 
-def input_listed(action: Action, relation: Relation) -> bool:
+def should_list_input(action: Action, relation: Relation) -> bool:
     """Return whether the graph should list this input of the action. Disable a relation that cannot apply."""
     first, flags = relation.action, relation.flags
     if relation.graphed:
@@ -109,7 +109,7 @@ def makes_loop(init: Action, action: Action, relation: Relation) -> bool:
     first = relation.action
     if first.flags & Act.DETECT_LOOP:
         return False
-    if not input_listed(action, relation):
+    if not should_list_input(action, relation):
         return False
     if first is init:
         return True

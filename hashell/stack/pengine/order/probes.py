@@ -26,7 +26,7 @@ def order_probes(ws: WorkingSet) -> None:
             if rsc.variant == Variant.PRIMITIVE:
                 _order_probes_of(ws, rsc, leading)
     for order in list(ws.ordering_constraints):
-        _order_before_then_of_stop(order)
+        _order_probes_like_stop(order)
 
 
 def _probes(rsc: Resource) -> list[Action]:
@@ -42,7 +42,7 @@ def _order_probes_of(ws: WorkingSet, rsc: Resource, leading: set[int]) -> None:
             if probe.task != "monitor" or after.id not in leading:
                 continue
             if after.id not in undone:
-                undone[after.id] = _undone_by_restarts(ws, rsc, after, leading)
+                undone[after.id] = _find_restart_stops(ws, rsc, after, leading)
             for then in undone[after.id]:
                 relate(probe, then, Rel.ORDERED)
 
@@ -91,7 +91,7 @@ def _leading_to_restarts(ws: WorkingSet) -> set[int]:
     return leading
 
 
-def _undone_by_restarts(ws: WorkingSet, rsc: Resource, after: Action, leading: set[int]) -> list[Action]:
+def _find_restart_stops(ws: WorkingSet, rsc: Resource, after: Action, leading: set[int]) -> list[Action]:
     """Return other resources' stops and demotes that belong to restarts which the probe of `rsc` may cause."""
     found: list[Action] = []
     seen = {after.id}
@@ -140,7 +140,7 @@ def _is_stop(action: Action | None, key: str | None) -> bool:
     return action.task == "stop" if action is not None else (key or "").endswith("_stop_0")
 
 
-def _order_before_then_of_stop(order: Ordering) -> None:
+def _order_probes_like_stop(order: Ordering) -> None:
     """Make actions ordered after a stop also wait for that resource's probes, which may find it active."""
     rsc1 = order.rsc1
     if not order.flags or rsc1 is None or rsc1 is order.rsc2 or not _is_stop(order.action1, order.task1):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values import is_true
 from hashell.stack.pengine.assign.chosen import assign_resource
-from hashell.stack.pengine.assign.colocations import with_this
+from hashell.stack.pengine.assign.colocations import colocations_as_primary
 from hashell.stack.pengine.assign.compatible import compatible_instance
 from hashell.stack.pengine.create.actions import newest_action, set_reason
 from hashell.stack.pengine.create.orderings import relate
@@ -50,7 +50,7 @@ def update_action(ws: WorkingSet, then: Action) -> None:
         then.runnable_before = 0
         then.flags &= ~Act.RUNNABLE
     for relation in reversed(then.before):
-        changed = _follow(ws, relation, then, changed)
+        changed = _apply_input(ws, relation, then, changed)
     if then.required_runnable_before > 0:
         changed = changed & ~THEN if entry_flags == then.flags else changed | THEN
     if changed & THEN:
@@ -72,7 +72,7 @@ def block_colocation_dependents(ws: WorkingSet, action: Action) -> None:
         part = newest_action(child, task=action.task)
         if part is None or part.flags & Act.RUNNABLE:
             return
-    for coloc in with_this(rsc):
+    for coloc in colocations_as_primary(rsc):
         if coloc.score < INF:
             continue
         if action.task == "promote" and coloc.primary_role != Role.PROMOTED:
@@ -100,7 +100,7 @@ def _ordering_node(action: Action) -> Node | None:
     return action.node
 
 
-def _follow(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> int:
+def _apply_input(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> int:
     """Apply one input relation to `then`. Return `changed` with its FIRST and THEN bits updated."""
     first = relation.action
     first_node, then_node = _ordering_node(first), _ordering_node(then)

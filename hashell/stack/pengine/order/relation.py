@@ -35,9 +35,9 @@ def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags
             _clear(ledger, then, Act.MIGRATABLE, first)
             then.flags &= ~Act.PSEUDO
     elif kind == Rel.ASYMMETRIC:
-        _asymmetric(ledger, first, then)
+        _apply_asymmetric(ledger, first, then)
     elif kind == Rel.INTERMEDIATE_STOP:
-        _restart(ledger, first, then)
+        _apply_restart(ledger, first, then)
     else:
         _then_to_first(ledger, first, then, first_flags, kind)
     return (THEN if then.flags != then_before else 0) | (FIRST if first.flags != first_before else 0)
@@ -54,7 +54,7 @@ def _clear(ledger: Ledger | None, action: Action, flag: int, cause: Action) -> N
             action.reason = f"{_LOST[flag]}{who} {cause.task}"
 
 
-def _asymmetric(ledger: Ledger | None, first: Action, then: Action) -> None:
+def _apply_asymmetric(ledger: Ledger | None, first: Action, then: Action) -> None:
     if then.rsc is None or first.flags & Act.RUNNABLE:
         return
     if then.flags & Act.OPTIONAL:
@@ -86,7 +86,7 @@ def _then_to_first(ledger: Ledger | None, first: Action, then: Action, first_fla
             _clear(ledger, first, Act.OPTIONAL, then)
 
 
-def _restart(ledger: Ledger | None, first: Action, then: Action) -> None:
+def _apply_restart(ledger: Ledger | None, first: Action, then: Action) -> None:
     restart = not then.flags & Act.OPTIONAL
     stop = not then.flags & Act.RUNNABLE and then.rsc is not None and then.rsc.managed and first.rsc is then.rsc
     if not restart and not stop:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.dates import DateTime, from_epoch
-from hashell.model.featureset import NEWEST, RENAMED, knows
+from hashell.model.featureset import NEWEST, RENAMED, is_feature_set_at_least
 from hashell.model.rules import compare_versions
 from hashell.model.values import is_true, scan_integer
 from hashell.stack.pengine.kinds import QuorumPolicy
@@ -23,7 +23,7 @@ from hashell.stack.pengine.unpack.options import unpack_options
 from hashell.stack.pengine.unpack.resources.connections import create_implicit_nodes
 from hashell.stack.pengine.unpack.resources.counts import count_resources
 from hashell.stack.pengine.unpack.resources.resource import unpack_resources, unpack_tags
-from hashell.stack.pengine.unpack.sections import only
+from hashell.stack.pengine.unpack.sections import find_unique_element
 from hashell.stack.pengine.unpack.status import unpack_status
 from hashell.stack.pengine.unpack.topology import check_fencing_levels
 
@@ -56,15 +56,15 @@ def unpack_cluster(ws: WorkingSet) -> None:
         config_error(ws, "feature-set", ws.cib, name=NEWEST, value=version)
         ws.accepted = False
         return
-    ws.renamed = version is not None and knows(version, RENAMED)
+    ws.renamed = version is not None and is_feature_set_at_least(version, RENAMED)
     ws.quorate = is_true(ws.cib.get("have-quorum"))
-    ws.op_defaults = only(ws.cib, "op_defaults")
-    ws.rsc_defaults = only(ws.cib, "rsc_defaults")
-    unpack_options(ws, only(ws.cib, "crm_config"))
+    ws.op_defaults = find_unique_element(ws.cib, "op_defaults")
+    ws.rsc_defaults = find_unique_element(ws.cib, "rsc_defaults")
+    unpack_options(ws, find_unique_element(ws.cib, "crm_config"))
     if not ws.quorate and ws.no_quorum_policy != QuorumPolicy.IGNORE:
         config_warning(ws, "no-quorum", value=ws.no_quorum_policy)
-    unpack_nodes(ws, only(ws.cib, "nodes"))
-    resources = only(ws.cib, "resources")
+    unpack_nodes(ws, find_unique_element(ws.cib, "nodes"))
+    resources = find_unique_element(ws.cib, "resources")
     if resources is not None:
         create_implicit_nodes(ws, resources)
     unpack_resources(ws, resources)
@@ -72,7 +72,7 @@ def unpack_cluster(ws: WorkingSet) -> None:
     unpack_tags(ws)
     if ws.location_only:
         return
-    status = only(ws.cib, "status")
+    status = find_unique_element(ws.cib, "status")
     if status is not None:
         unpack_status(ws, status)
     count_resources(ws)

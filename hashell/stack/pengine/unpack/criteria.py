@@ -26,26 +26,26 @@ def apply_criteria(ws: WorkingSet) -> None:
     """Compute each resource's initial node scores, before assignment begins."""
     if ws.shutdown_lock:
         for rsc in ws.resources:
-            _lock(ws, rsc)
+            _apply_shutdown_lock(ws, rsc)
     for location in reversed(ws.location_constraints):
         apply_location(ws, location.rsc, location)
     for top in ws.resources:
         for leaf in top.leaves():
-            _stickiness(ws, leaf)
+            _apply_stickiness(ws, leaf)
     leaves = [leaf for rsc in ws.resources for leaf in rsc.leaves()]
     exclusive = [rsc for rsc in ws.resources if rsc.exclusive_probes]
     for node in ws.nodes:
         if any(name.startswith("fail-count-") for name in node.attrs):
             for leaf in leaves:
-                _threshold(ws, leaf, node)
+                _apply_migration_threshold(ws, leaf, node)
         for rsc in exclusive:
-            _exclusive_discovery(ws, rsc, node)
+            _apply_exclusive_discovery(ws, rsc, node)
 
 
-def _lock(ws: WorkingSet, rsc: Resource) -> None:
+def _apply_shutdown_lock(ws: WorkingSet, rsc: Resource) -> None:
     if rsc.variant == Variant.GROUP:
         for child in rsc.children:
-            _lock(ws, child)
+            _apply_shutdown_lock(ws, child)
         return
     if rsc.variant != Variant.PRIMITIVE or rsc.fence_device or rsc.is_remote_connection:
         return
@@ -71,7 +71,7 @@ def apply_location(ws: WorkingSet, rsc: Resource, location: Location) -> None:
     """Apply a location constraint to a resource and its descendants."""
     if ws.ledger is not None and (location.role_filter in (Role.UNKNOWN, rsc.next_role)):
         ws.ledger.location(rsc, location, ws.health_strategy)
-    apply_to_one(rsc, location)
+    add_location_scores(rsc, location)
     if rsc.variant == Variant.GROUP:
         rest = location
         for index, child in enumerate(rsc.children):
@@ -93,7 +93,7 @@ def apply_location(ws: WorkingSet, rsc: Resource, location: Location) -> None:
             clone.location_constraints.append(location)
 
 
-def apply_to_one(rsc: Resource, location: Location) -> None:
+def add_location_scores(rsc: Resource, location: Location) -> None:
     """Apply a location constraint to the resource itself, but not to its descendants."""
     if location.role_filter > Role.UNKNOWN and location.role_filter != rsc.next_role:
         return
@@ -109,7 +109,7 @@ def apply_to_one(rsc: Resource, location: Location) -> None:
             allowed.probe_mode = location.probe_mode
 
 
-def _stickiness(ws: WorkingSet, leaf: Resource) -> None:
+def _apply_stickiness(ws: WorkingSet, leaf: Resource) -> None:
     if not leaf.managed or leaf.stickiness < 1 or len(leaf.active_nodes) != 1:
         return
     node = leaf.active_nodes[0]
@@ -127,7 +127,7 @@ def threshold_reached(ws: WorkingSet, rsc: Resource, node: Node) -> Resource | N
     return rsc if rsc.unique else rsc.top()
 
 
-def _threshold(ws: WorkingSet, leaf: Resource, node: Node) -> None:
+def _apply_migration_threshold(ws: WorkingSet, leaf: Resource, node: Node) -> None:
     cleared = leaf.actions_by_key.get(f"{leaf.id}_clear_failcount_0".lower(), ())
     if any(action.node is node for action in cleared):
         return
@@ -137,11 +137,11 @@ def _threshold(ws: WorkingSet, leaf: Resource, node: Node) -> None:
         resource_location(ws, failed, node, -INF, cause=Kind.THRESHOLD)
 
 
-def _exclusive_discovery(ws: WorkingSet, rsc: Resource, node: Node) -> None:
+def _apply_exclusive_discovery(ws: WorkingSet, rsc: Resource, node: Node) -> None:
     if not rsc.exclusive_probes and not rsc.top().exclusive_probes:
         return
     for child in rsc.children:
-        _exclusive_discovery(ws, child, node)
+        _apply_exclusive_discovery(ws, child, node)
     entry = rsc.allowed_nodes.get(node.id)
     if entry is not None and entry.probe_mode != ProbeMode.EXCLUSIVE:
         if ws.ledger is not None:

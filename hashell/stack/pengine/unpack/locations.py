@@ -29,13 +29,13 @@ def resource_location(
     if ws.ledger is not None and score:
         ws.ledger.add(cause, rsc, node, score, id)
     if node is not None:
-        _one_node(rsc, node, score, symmetric_default)
+        _add_node_score(rsc, node, score, symmetric_default)
         return
     if not score:
         _allow_all(ws, rsc, symmetric_default)
         return
     for each in ws.nodes:
-        _one_node(rsc, each, score, symmetric_default)
+        _add_node_score(rsc, each, score, symmetric_default)
     if score == -INF and rsc.assigned_node is not None:
         rsc.assigned_node = None
 
@@ -52,11 +52,11 @@ def _allow_all(ws: WorkingSet, rsc: Resource, symmetric_default: bool) -> None:
             allowed[node.id] = node.copy()
 
 
-def _one_node(rsc: Resource, node: Node, score: int, symmetric_default: bool) -> None:
+def _add_node_score(rsc: Resource, node: Node, score: int, symmetric_default: bool) -> None:
     if symmetric_default and (rsc.exclusive_probes or node.probe_mode == ProbeMode.NEVER):
         return
     for child in rsc.children:
-        _one_node(child, node, score, symmetric_default)
+        _add_node_score(child, node, score, symmetric_default)
     entry = rsc.allowed_nodes.get(node.id)
     if entry is None:
         entry = rsc.allowed_nodes[node.id] = node.copy()

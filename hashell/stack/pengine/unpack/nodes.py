@@ -13,7 +13,7 @@ from hashell.stack.pengine.kinds import NodeVariant
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.nodes import name_key
 from hashell.stack.pengine.state import Node
-from hashell.stack.pengine.unpack.sections import identified
+from hashell.stack.pengine.unpack.sections import iter_children_with_id
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -45,7 +45,7 @@ def create_node(
 
 def unpack_nodes(ws: WorkingSet, nodes: _Element | None) -> None:
     """Parse the `<node>` entries into the working set."""
-    for id, element in identified(ws, nodes, "node"):
+    for id, element in iter_children_with_id(ws, nodes, "node"):
         name = element.get("uname") or ""
         node = create_node(ws, id, name, element.get("type"), score(element.get("score")), element)
         if node is None:

@@ -33,44 +33,44 @@ def unpack_options(ws: WorkingSet, crm_config: _Element | None) -> None:
         if name not in table and option.default is not None:
             table[name] = option.default
     ws.options = table
-    _health(ws)
-    _fencing(ws)
-    _flags(ws)
-    _quorum_policy(ws)
+    _unpack_health_options(ws)
+    _unpack_fencing_options(ws)
+    _unpack_general_options(ws)
+    _unpack_quorum_policy(ws)
 
 
-def flag(ws: WorkingSet, name: str) -> bool:
+def is_option_enabled(ws: WorkingSet, name: str) -> bool:
     return is_true(option_value(ws.options, name))
 
 
-def _fencing(ws: WorkingSet) -> None:
+def _unpack_fencing_options(ws: WorkingSet) -> None:
     ws.enable_unfencing = _unfencing_configured(ws.cib)
     ws.fence_timeout_ms = interval_ms(option_value(ws.options, "stonith-timeout"))
-    ws.fencing_enabled = flag(ws, "stonith-enabled")
+    ws.fencing_enabled = is_option_enabled(ws, "stonith-enabled")
     ws.fence_action = option_value(ws.options, "stonith-action") or "reboot"
-    ws.concurrent_fencing = flag(ws, "concurrent-fencing")
+    ws.concurrent_fencing = is_option_enabled(ws, "concurrent-fencing")
     ws.priority_fencing_ms = interval_ms(option_value(ws.options, "priority-fencing-delay"))
-    if flag(ws, "have-watchdog"):
+    if is_option_enabled(ws, "have-watchdog"):
         ws.have_fencing = True
-    ws.startup_fencing = ws.fencing_enabled and flag(ws, "startup-fencing")
+    ws.startup_fencing = ws.fencing_enabled and is_option_enabled(ws, "startup-fencing")
     ws.node_pending_ms = interval_ms(option_value(ws.options, "node-pending-timeout"))
 
 
-def _flags(ws: WorkingSet) -> None:
-    ws.stop_all = flag(ws, "stop-all-resources")
-    ws.symmetric_cluster = flag(ws, "symmetric-cluster")
-    ws.stop_removed_resources = flag(ws, "stop-orphan-resources")
-    ws.cancel_removed_actions = flag(ws, "stop-orphan-actions")
-    ws.in_maintenance = flag(ws, "maintenance-mode")
-    ws.start_failure_fatal = flag(ws, "start-failure-is-fatal")
-    ws.probe_resources = flag(ws, "enable-startup-probes")
-    ws.shutdown_lock = flag(ws, "shutdown-lock")
+def _unpack_general_options(ws: WorkingSet) -> None:
+    ws.stop_all = is_option_enabled(ws, "stop-all-resources")
+    ws.symmetric_cluster = is_option_enabled(ws, "symmetric-cluster")
+    ws.stop_removed_resources = is_option_enabled(ws, "stop-orphan-resources")
+    ws.cancel_removed_actions = is_option_enabled(ws, "stop-orphan-actions")
+    ws.in_maintenance = is_option_enabled(ws, "maintenance-mode")
+    ws.start_failure_fatal = is_option_enabled(ws, "start-failure-is-fatal")
+    ws.probe_resources = is_option_enabled(ws, "enable-startup-probes")
+    ws.shutdown_lock = is_option_enabled(ws, "shutdown-lock")
     if ws.shutdown_lock:
         ws.shutdown_lock_ms = interval_ms(option_value(ws.options, "shutdown-lock-limit"))
     ws.placement_strategy = (option_value(ws.options, "placement-strategy") or "default").lower()
 
 
-def _quorum_policy(ws: WorkingSet) -> None:
+def _unpack_quorum_policy(ws: WorkingSet) -> None:
     value = (option_value(ws.options, "no-quorum-policy") or "stop").lower()
     if value in ("ignore", "freeze", "demote"):
         ws.no_quorum_policy = value
@@ -84,7 +84,7 @@ def _quorum_policy(ws: WorkingSet) -> None:
         ws.no_quorum_policy = QuorumPolicy.FENCE
 
 
-def _health(ws: WorkingSet) -> None:
+def _unpack_health_options(ws: WorkingSet) -> None:
     ws.health_strategy = (option_value(ws.options, "node-health-strategy") or "none").lower()
     if ws.health_strategy == "migrate-on-red":
         ws.health_scores["red"] = -INFINITY

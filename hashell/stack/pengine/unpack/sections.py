@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
 
-def only(root: _Element, tag: str) -> _Element | None:
+def find_unique_element(root: _Element, tag: str) -> _Element | None:
     """Return the document's only element with this tag, or None if there are none or several.
 
     See docs/reference/scheduler-model.md 2.6.
@@ -22,7 +22,7 @@ def only(root: _Element, tag: str) -> _Element | None:
     return found[0] if len(found) == 1 else None
 
 
-def identified(ws: WorkingSet, section: _Element | None, tag: str) -> Iterator[tuple[str, _Element]]:
+def iter_children_with_id(ws: WorkingSet, section: _Element | None, tag: str) -> Iterator[tuple[str, _Element]]:
     """Yield (id, element) for each child with this tag (`*` for any). Report and skip children without an id."""
     if section is None:
         return

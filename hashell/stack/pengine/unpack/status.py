@@ -45,7 +45,7 @@ def unpack_status(ws: WorkingSet, status: _Element) -> None:
         if node.shutdown and node.remote is not None:
             node.remote.next_role = Role.STOPPED
         if not node.unpacked:
-            _remote_online(node)
+            _determine_remote_online_status(node)
 
 
 def _unpack_ticket(ws: WorkingSet, element: _Element) -> None:
@@ -65,7 +65,7 @@ def _unpack_ticket(ws: WorkingSet, element: _Element) -> None:
 
 def _unpack_node_state(ws: WorkingSet, state: _Element) -> None:
     node = ws.find_node_any(state.get("id"), state.get("uname")) if state.get("id") else None
-    if node is None or _is_double(node, state):
+    if node is None or _is_duplicate_state(node, state):
         return
     if node.variant == NodeVariant.REMOTE:
         node.remote_fenced = integer(state.get("node_fenced")) != 0
@@ -79,12 +79,12 @@ def _unpack_node_state(ws: WorkingSet, state: _Element) -> None:
         config_warning(ws, "discovery", state, id=node.name)
     node.unclean = False
     node.seen = True
-    _cluster_online(ws, node, state)
+    _determine_online_status(ws, node, state)
     if not ws.quorate and node.online and ws.no_quorum_policy == QuorumPolicy.FENCE:
         fence_node(ws, node, "cluster does not have quorum")
 
 
-def _is_double(node: Node, state: _Element) -> bool:
+def _is_duplicate_state(node: Node, state: _Element) -> bool:
     """Return whether `state` has the node's name but a different id, while an entry with the right id exists.
 
     The controller only updates the entry with the right id, so the duplicate could hide the loss of the node.
@@ -96,12 +96,12 @@ def _is_double(node: Node, state: _Element) -> bool:
     return status is not None and any((s.get("id") or "").lower() == own for s in status.iterchildren("node_state"))
 
 
-def _cluster_online(ws: WorkingSet, node: Node, state: _Element) -> None:
+def _determine_online_status(ws: WorkingSet, node: Node, state: _Element) -> None:
     shutdown = node.attrs.get("shutdown")
     node.shutdown = shutdown is not None and shutdown != "0"
     if not node.shutdown and (state.get("expected") or "").lower() == "member":
         node.expected_up = True
-    member, crmd = _membership(ws, state), _process(state)
+    member, crmd = _member_since(ws, state), _controller_online_since(state)
     if ws.fencing_enabled:
         online = _online_with_fencing(ws, node, state, member, crmd)
     else:
@@ -114,7 +114,7 @@ def _cluster_online(ws: WorkingSet, node: Node, state: _Element) -> None:
         node.score = -INF
 
 
-def _membership(ws: WorkingSet, state: _Element) -> int:
+def _member_since(ws: WorkingSet, state: _Element) -> int:
     """Return when the node became a member, in epoch seconds: 0 if it is not a member, -1 if unknown."""
     text = state.get("in_ccm")
     member = boolean(text)
@@ -124,7 +124,7 @@ def _membership(ws: WorkingSet, state: _Element) -> int:
     return value if value is not None and value >= 0 else -1
 
 
-def _process(state: _Element) -> int:
+def _controller_online_since(state: _Element) -> int:
     """Return when the node's controller came online, in epoch seconds: 0 if offline, 1 if no time is recorded."""
     text = (state.get("crmd") or "offline").lower()
     if text in ("offline", "online"):
@@ -152,7 +152,7 @@ def _online_with_fencing(ws: WorkingSet, node: Node, state: _Element, member: in
     join, expected = state.get("join"), state.get("expected")
     if join == "banned":
         fence_node(ws, node, "peer failed Pacemaker membership criteria")
-    elif _termination(node):
+    elif _is_termination_requested(node):
         if member <= 0 and crmd <= 0 and join == "down":
             return False
         fence_node(ws, node, "fencing was requested")
@@ -170,7 +170,7 @@ def _online_with_fencing(ws: WorkingSet, node: Node, state: _Element, member: in
     return member > 0
 
 
-def _termination(node: Node) -> bool:
+def _is_termination_requested(node: Node) -> bool:
     text = node.attrs.get("terminate")
     value = boolean(text)
     return value if value is not None else integer(text) > 0
@@ -207,7 +207,7 @@ def _remote_attributes(ws: WorkingSet, node: Node, state: _Element) -> None:
             node.probes_allowed = False
 
 
-def _remote_online(node: Node) -> None:
+def _determine_remote_online_status(node: Node) -> None:
     connection = node.remote
     if connection is None:
         node.online = False
@@ -240,10 +240,15 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
         if not id or not name:
             continue
         node = ws.find_node_any(id, name)
-        if node is None or node.unpacked or _is_double(node, state) or not (fence or _ready(ws, node)):
+        if (
+            node is None
+            or node.unpacked
+            or _is_duplicate_state(node, state)
+            or not (fence or _is_history_ready(ws, node))
+        ):
             continue
         if node.variant == NodeVariant.REMOTE:
-            _remote_online(node)
+            _determine_remote_online_status(node)
             _remote_attributes(ws, node, state)
         node.unpacked = True
         unpack_node_history(ws, node, state)
@@ -251,7 +256,7 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
     return unpacked
 
 
-def _ready(ws: WorkingSet, node: Node) -> bool:
+def _is_history_ready(ws: WorkingSet, node: Node) -> bool:
     """Return whether the node's history can be unpacked before the final pass. Remote nodes await their connection."""
     connection = node.remote
     if node.is_guest():

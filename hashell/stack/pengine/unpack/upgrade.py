@@ -25,7 +25,7 @@ _RENAMED = {
     "crmd-integration-timeout": "join-integration-timeout",
     "crmd-transition-delay": "transition-delay",
 }
-_GONE_CLASSES = frozenset({"nagios", "upstart"})
+_UNSUPPORTED_CLASSES = frozenset({"nagios", "upstart"})
 
 
 def schema_version(cib: _Element) -> tuple[int, int] | None:
@@ -45,17 +45,17 @@ def upgrade(cib: _Element) -> list[str]:
     if version < (3, 0):
         upgrade_from_2(cib)
     notes: list[str] = []
-    _nvpairs(cib)
-    _options(cib, notes)
-    _nodes(cib)
-    _gone_classes(cib, notes)
-    _resources(cib)
-    _locations(cib, notes)
+    _upgrade_nvpairs(cib)
+    _upgrade_options(cib, notes)
+    _upgrade_ping_nodes(cib)
+    _drop_unsupported_resources(cib, notes)
+    _upgrade_resources(cib)
+    _upgrade_constraints(cib, notes)
     cib.set("validate-with", NEWEST)
     return notes
 
 
-def _nvpairs(cib: _Element) -> None:
+def _upgrade_nvpairs(cib: _Element) -> None:
     """Replace each nvpair that has both `id-ref` and `name` with a standalone nvpair."""
     for pair in list(cib.iter("nvpair")):
         ref, name = pair.get("id-ref"), pair.get("name")
@@ -71,7 +71,7 @@ def _nvpairs(cib: _Element) -> None:
             pair.set("value", value)
 
 
-def _options(cib: _Element, notes: list[str]) -> None:
+def _upgrade_options(cib: _Element, notes: list[str]) -> None:
     for block in cib.iter("cluster_property_set"):
         for pair in list(block.iter("nvpair")):
             name = pair.get("name") or ""
@@ -86,7 +86,7 @@ def _options(cib: _Element, notes: list[str]) -> None:
                 pair.set("value", "off")
 
 
-def _nodes(cib: _Element) -> None:
+def _upgrade_ping_nodes(cib: _Element) -> None:
     constraints = cib.find("configuration/constraints")
     for node in cib.iterfind("configuration/nodes/node"):
         if node.get("type") != "ping":
@@ -106,7 +106,7 @@ def _drop(element: _Element) -> None:
         parent.remove(element)
 
 
-def _gone_classes(cib: _Element, notes: list[str]) -> None:
+def _drop_unsupported_resources(cib: _Element, notes: list[str]) -> None:
     """Drop nagios, upstart and rkt resources, which are no longer supported, and all references to them."""
     resources = cib.find("configuration/resources")
     if resources is None:
@@ -115,7 +115,7 @@ def _gone_classes(cib: _Element, notes: list[str]) -> None:
     dropped: list[tuple[_Element | None, str]] = []
     for element in list(resources.iter("template", "primitive")):
         agents = (element.get("class") or "").lower()
-        agents = agents if agents in _GONE_CLASSES else gone.get(element.get("template") or "", "")
+        agents = agents if agents in _UNSUPPORTED_CLASSES else gone.get(element.get("template") or "", "")
         if agents:
             id = element.get("id") or ""
             gone[id] = agents
@@ -166,7 +166,7 @@ def _drop_references(cib: _Element, gone: dict[str, str]) -> None:
             _drop(ref)
 
 
-def _resources(cib: _Element) -> None:
+def _upgrade_resources(cib: _Element) -> None:
     for master in list(cib.iter("master")):
         if master.getparent() is None:
             continue
@@ -182,9 +182,9 @@ def _resources(cib: _Element) -> None:
                 container.set("promoted-max", masters)
 
 
-def _locations(cib: _Element, notes: list[str]) -> None:
+def _upgrade_constraints(cib: _Element, notes: list[str]) -> None:
     for location in list(cib.iterfind("configuration/constraints/rsc_location")):
-        _lifetime(location)
+        _merge_lifetime(location)
         _split_rules(location)
     for tag in ("rsc_colocation", "rsc_order"):
         for constraint in cib.iterfind(f"configuration/constraints/{tag}"):
@@ -197,7 +197,7 @@ def _locations(cib: _Element, notes: list[str]) -> None:
                 constraint.remove(lifetime)
 
 
-def _lifetime(location: _Element) -> None:
+def _merge_lifetime(location: _Element) -> None:
     """Merge a location constraint's `<lifetime>` rules into its own rule."""
     lifetimes = list(location.iterchildren("lifetime"))
     if not lifetimes:

@@ -47,22 +47,22 @@ _OP_META = frozenset(
 
 def upgrade_from_2(cib: _Element) -> None:
     """Upgrade the CIB in place to the 3.0 schema."""
-    _options(cib)
+    _upgrade_options(cib)
     for node in cib.iterfind("configuration/nodes/node"):
         if node.get("type") == "normal":
             node.set("type", "member")
     resources = cib.find("configuration/resources")
     if resources is not None:
         for element in list(resources.iter("template", "primitive", "group", "clone", "master", "bundle")):
-            _instance_attributes(element)
-            _meta_attributes(element)
-            _operations(element)
+            _upgrade_instance_attributes(element)
+            _upgrade_meta_attributes(element)
+            _upgrade_operations(element)
     for colocation in cib.iterfind("configuration/constraints/rsc_colocation"):
         for name in ("score-attribute", "score-attribute-mangle"):
             colocation.attrib.pop(name, "")
 
 
-def _defaults(cib: _Element, section: str, name: str, value: str) -> None:
+def _add_default(cib: _Element, section: str, name: str, value: str) -> None:
     """Add a default to `section` (`rsc_defaults` or `op_defaults`) unless it is already set."""
     configuration = cib.find("configuration")
     if configuration is None:
@@ -77,7 +77,7 @@ def _defaults(cib: _Element, section: str, name: str, value: str) -> None:
         etree.SubElement(block, "nvpair", id=f"{_PREFIX}_{section}_{name}", name=name, value=value)
 
 
-def _options(cib: _Element) -> None:
+def _upgrade_options(cib: _Element) -> None:
     for pair in [p for block in cib.iter("cluster_property_set") for p in block.iter("nvpair")]:
         name, value = pair.get("name") or "", pair.get("value") or ""
         keep = False
@@ -88,12 +88,12 @@ def _options(cib: _Element) -> None:
             pair.set("name", "cluster-delay")
             keep = True
         elif name in ("default-action-timeout", "default_action_timeout"):
-            _defaults(cib, "op_defaults", "timeout", value)
+            _add_default(cib, "op_defaults", "timeout", value)
         elif name in _RSC_DEFAULTS:
-            _defaults(cib, "rsc_defaults", _RSC_DEFAULTS[name], value)
+            _add_default(cib, "rsc_defaults", _RSC_DEFAULTS[name], value)
         elif name in _FAILURE_STICKINESS:
             if value == "-INFINITY":
-                _defaults(cib, "rsc_defaults", "migration-threshold", "1")
+                _add_default(cib, "rsc_defaults", "migration-threshold", "1")
         elif name not in _DROPPED:
             keep = name != "cluster-infrastructure" or value not in _OLD_STACKS
         parent = pair.getparent()
@@ -105,7 +105,7 @@ def _pairs(parent: _Element, block_tag: str) -> list[_Element]:
     return [pair for block in parent.iterchildren(block_tag) for pair in block.iterchildren("nvpair")]
 
 
-def _instance_attributes(element: _Element) -> None:
+def _upgrade_instance_attributes(element: _Element) -> None:
     for pair in _pairs(element, "instance_attributes"):
         name, value = pair.get("name") or "", pair.get("value") or ""
         if name in _FENCE_COMMANDS:
@@ -115,7 +115,7 @@ def _instance_attributes(element: _Element) -> None:
             pair.set("value", value.removeprefix("port:"))
 
 
-def _meta_attributes(element: _Element) -> None:
+def _upgrade_meta_attributes(element: _Element) -> None:
     for pair in _pairs(element, "meta_attributes"):
         name = (pair.get("name") or "").replace("_", "-")
         if name.startswith("isolation"):
@@ -129,7 +129,7 @@ def _meta_attributes(element: _Element) -> None:
                 pair.getparent().remove(pair)  # type: ignore[union-attr]
 
 
-def _operations(element: _Element) -> None:
+def _upgrade_operations(element: _Element) -> None:
     for operations in element.iterchildren("operations"):
         for op in operations.iterchildren("op"):
             requires = str(op.attrib.pop("requires", "")) or None

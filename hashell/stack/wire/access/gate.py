@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.model.acl import Place
 from hashell.stack.wire.access import verdicts as access
-from hashell.stack.wire.access.table import line
+from hashell.stack.wire.access.table import find_access_entry
 from hashell.stack.wire.access.verdicts import Verdict
 
 # Returns whether the ACLs let a user write to all the given CIB paths.
@@ -25,12 +25,12 @@ class Gate:
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:
         """Strip daemon-only attributes from a request and return the table's verdict. ASK requires an ACL check."""
-        access.take_out(self._daemon, element)
-        known = line(self._daemon, access.name_of(self._daemon, element))
-        return access.judge(known, privileged=privileged)
+        access.strip_daemon_attributes(self._daemon, element)
+        known = find_access_entry(self._daemon, access.classify_request(self._daemon, element))
+        return access.decide_access(known, privileged=privileged)
 
     async def ask(self, user: str, element: etree._Element) -> Verdict:
         """Check the CIB's ACLs for a request whose verdict was ASK, and return GRANTED or DENIED."""
-        wanted = access.places(self._daemon, element, self._node())
+        wanted = access.list_affected_paths(self._daemon, element, self._node())
         allowed = not wanted or (self._permit is not None and await self._permit(user, wanted))
         return Verdict.GRANTED if allowed else Verdict.DENIED

@@ -73,7 +73,7 @@ class AttrdClient:
         `dampen` (such as `5s`) also sets the dampening. With `pattern`, the name is an extended regular expression for
         existing attributes. `sync` (`local` or `cluster`) waits until the value is applied there.
         """
-        await self._acknowledged(
+        await self._request_with_ack(
             request(
                 "update" if dampen is None else "update-both",
                 self.name,
@@ -105,11 +105,11 @@ class AttrdClient:
             part = etree.SubElement(element, "op", task="update", attr_name=name, attr_set_type=set_type)
             is_remote = "1" if remote else "0"
             set_all(part, {"attr_value": value, "attr_host": node, "attr_is_remote": is_remote, "attr_is_private": "0"})
-        await self._acknowledged(element)
+        await self._request_with_ack(element)
 
     async def set_dampening(self, name: str, dampen: str, node: str | None = None) -> None:
         """Set the delay before changes to an existing attribute are written to the CIB."""
-        await self._acknowledged(
+        await self._request_with_ack(
             request("update-delay", self.name, attr_name=name, attr_dampening=dampen, attr_host=node)
         )
 
@@ -130,7 +130,7 @@ class AttrdClient:
 
         `interval` is a duration such as `10s` and only counts together with `operation`.
         """
-        await self._acknowledged(
+        await self._request_with_ack(
             request(
                 "clear-failure",
                 self.name,
@@ -144,13 +144,13 @@ class AttrdClient:
 
     async def remove_node(self, node: str) -> None:
         """Remove all attribute values of a node that has left the cluster."""
-        await self._acknowledged(request("peer-remove", self.name, reap="true", attr_host=node))
+        await self._request_with_ack(request("peer-remove", self.name, reap="true", attr_host=node))
 
     async def refresh(self, node: str | None = None) -> None:
         """Rewrite all attributes to the CIB. Naming the local node forces this even if it is not the elected writer."""
-        await self._acknowledged(request("refresh", self.name, attr_host=node))
+        await self._request_with_ack(request("refresh", self.name, attr_host=node))
 
-    async def _acknowledged(self, element: etree._Element) -> None:
+    async def _request_with_ack(self, element: etree._Element) -> None:
         answer = await self._request(element)
         status = answer.get("status", "")
         if status == str(ExitCode.INSUFFICIENT_PRIV.value):

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model import patchset
-from hashell.model.document import CallOption, Rc, rc_text, taken_out
+from hashell.model.document import CallOption, Rc, move_to_new_document, rc_text
 from hashell.model.values import integer
 from hashell.model.version import CibVersion
 from hashell.settings import NodeSettings
@@ -219,26 +219,26 @@ class CibClient:
     async def _read_all(self) -> None:
         self.cib = None
         cib = await self.query()
-        root = taken_out(cib)
+        root = move_to_new_document(cib)
         if self.cib is None:
             self.cib = root
 
     def _event(self, element: etree._Element) -> None:
         if element.tag == "notify" or element.get("t") == "cib_notify":
-            self._notified(element)
+            self._apply_notification(element)
             return
         output = output_of(element)
         on_reply = self._waiting.pop(integer(element.get("cib_callid")), None)
         if on_reply is not None:
             on_reply(CibReply(integer(element.get("cib_rc"), Rc.EPROTO), output, element.get(CAVEAT, "")))
 
-    def _notified(self, element: etree._Element) -> None:
+    def _apply_notification(self, element: etree._Element) -> None:
         patch = element.find("cib_update_result/diff")
         if patch is None or element.get("cib_rc", "0") != "0" or self.cib is None:
             return
         version = CibVersion.of(self.cib)
         rc = patchset.apply(self.cib, patch)
-        if rc == Rc.OLD_DATA and not _leads_beyond(patch, version):
+        if rc == Rc.OLD_DATA and not _targets_newer_version(patch, version):
             return
         if rc:
             log.info("cannot patch the local copy of the CIB (%s); reloading it", rc_text(rc))
@@ -269,7 +269,7 @@ class CibClient:
             on_reply(CibReply(-number))
 
 
-def _leads_beyond(patch: etree._Element, version: CibVersion) -> bool:
+def _targets_newer_version(patch: etree._Element, version: CibVersion) -> bool:
     """Return whether the patch's target is newer than `version`, which indicates a missed update, not a duplicate."""
     target = patch.find("version/target")
     return target is not None and CibVersion.of(target) > version

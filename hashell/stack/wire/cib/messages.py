@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.model.digest import digest_v2
-from hashell.model.document import CallOption, copy_tree, shallow
+from hashell.model.document import CallOption, copy_tree, shallow_copy
 from hashell.model.version import FEATURE_SET, CibVersion
 
 # The notification that nodes have left the membership; a hashell extension.
@@ -49,7 +49,7 @@ _COPIED = (
 _NOTIFIED = ("cib_op", "cib_clientid", "cib_clientname", "cib_callid", "src")
 
 
-def wrap(parent: etree._Element, data: etree._Element | None) -> etree._Element:
+def attach_calldata(parent: etree._Element, data: etree._Element | None) -> etree._Element:
     """Move `data`, unless it is None, into a new `<cib_calldata>` child of `parent`, and return `parent`."""
     if data is not None:
         etree.SubElement(parent, "cib_calldata").append(data)
@@ -77,7 +77,7 @@ def subscription(kind: str = "cib_diff_notify") -> etree._Element:
     return etree.Element("cib-callback", cib_op="cib_notify", cib_notify_type=kind, cib_notify_activate="1")
 
 
-def left(node_ids: Sequence[int], version: CibVersion) -> etree._Element:
+def nodes_left_notification(node_ids: Sequence[int], version: CibVersion) -> etree._Element:
     """Build the notification that nodes have left the membership, with the CIB version at that time."""
     element = etree.Element("notify", t="cib_notify", subt=LEFT, version=str(version))
     element.set("nodes", " ".join(str(node_id) for node_id in node_ids))
@@ -120,7 +120,7 @@ def transaction(commands: Sequence[etree._Element]) -> etree._Element:
 # -- of the manager ------------------------------------------------------------------------------------------
 
 
-def registered(client_id: str) -> etree._Element:
+def registration_reply(client_id: str) -> etree._Element:
     """Build the reply to a registration, which carries the client's id."""
     return etree.Element("cib_common_callback_worker", cib_op="register", cib_clientid=client_id)
 
@@ -134,7 +134,7 @@ def reply(request: etree._Element, rc: int, output: etree._Element | None) -> et
             element.set(name, value)
     element.set("cib_callopt", request.get("cib_callopt", "0"))
     element.set("cib_rc", str(int(rc)))
-    return wrap(element, output)
+    return attach_calldata(element, output)
 
 
 def notification(request: etree._Element, rc: int, patch: etree._Element) -> etree._Element:
@@ -149,7 +149,7 @@ def notification(request: etree._Element, rc: int, patch: etree._Element) -> etr
     return element
 
 
-def hint(patch: etree._Element) -> etree._Element:
+def version_only_patch(patch: etree._Element) -> etree._Element:
     """Return an empty patch that reveals only the target version of `patch`.
 
     Its source equals that target, so it applies to no older CIB and makes subscribers reload.
@@ -163,7 +163,7 @@ def hint(patch: etree._Element) -> etree._Element:
     return element
 
 
-def beyond(version: CibVersion) -> etree._Element:
+def reload_patch(version: CibVersion) -> etree._Element:
     """Return an empty patch just newer than `version`, which makes a subscriber at that version reload the CIB."""
     element = etree.Element("diff", format="2")
     numbers = etree.SubElement(element, "version")
@@ -195,7 +195,7 @@ def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> e
         ("digest", digest_v2(cib)),
     ):
         element.set(name, value)
-    return wrap(element, copy_tree(cib))
+    return attach_calldata(element, copy_tree(cib))
 
 
 def announcement(number: str, to: str | None) -> etree._Element:
@@ -233,7 +233,7 @@ def ping_response(number: str | None, digest: str, cib: etree._Element) -> etree
     element = etree.Element("ping_response", crm_feature_set=FEATURE_SET, digest=digest)
     if number is not None:
         element.set("cib_ping_id", number)
-    return wrap(element, shallow(cib))
+    return attach_calldata(element, shallow_copy(cib))
 
 
 def upgrade_command(request: etree._Element, origin: str) -> etree._Element:

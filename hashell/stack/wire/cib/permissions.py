@@ -19,7 +19,7 @@ _CONNECT_WAIT = 10.0
 log = logging.getLogger(__name__)
 
 
-class CibRules:
+class AclChecker:
     """Checks ACLs against the live CIB, over a read-only connection with the client name `name`."""
 
     def __init__(self, settings: NodeSettings, name: str) -> None:
@@ -31,8 +31,8 @@ class CibRules:
     async def permit(self, user: str, places: Sequence[Place]) -> bool:
         """Return whether the user may write to all the CIB paths. Returns False if the CIB cannot be read."""
         try:
-            client = await self._connected()
-            if not acl.enabled(await client.query("crm_config")):
+            client = await self._ensure_connected()
+            if not acl.is_enabled(await client.query("crm_config")):
                 return True
             cib = await client.query()
         except (IpcError, CibError, TimeoutError) as error:
@@ -45,7 +45,7 @@ class CibRules:
         if self._client is not None:
             await self._client.close()
 
-    async def _connected(self) -> CibClient:
+    async def _ensure_connected(self) -> CibClient:
         async with self._lock:
             if self._client is None or not self._client.connected:
                 await self.close()

@@ -18,7 +18,7 @@ BUFFER = 1048576
 _TIMEOUT = 30.0
 _TRY_AGAIN_SECONDS = 0.1
 _TRY_AGAIN_TIMES = 300
-_USUAL_ROOM = 256  # bytes; a longer value needs a second request
+_DEFAULT_VALUE_SIZE = 256  # bytes; a longer value needs a second request
 _INSTANCE = 1  # echoed in tracking events, but unused: keys are identified by name
 
 R = TypeVar("R", bound=Response)
@@ -110,7 +110,7 @@ class CmapClient(_ServiceClient):
         name = key.encode()
         try:
             try:
-                reply = await self._call(cmap.Get(name, _USUAL_ROOM), cmap.GetReply)
+                reply = await self._call(cmap.Get(name, _DEFAULT_VALUE_SIZE), cmap.GetReply)
             except CorosyncError as error:
                 if error.code != CsError.INVALID_PARAM:
                     raise

@@ -126,14 +126,14 @@ class Slots(Kind):
         self._kind, self._room, self._counted = kind, room, counted
 
     def items(self, value: Any) -> Iterable[Any]:
-        data = _packed(self._kind, value[: self._room])
+        data = _pack_values(self._kind, value[: self._room])
         return (min(len(value), self._room), data) if self._counted else (data,)
 
     def value(self, items: Iterator[Any]) -> Any:
         count = next(items) if self._counted else self._room
         if count > self._room:
             raise CodecError(f"a message declares {count} values, more than {self._room}")
-        return _unpacked(self._kind, next(items), count)
+        return _unpack_values(self._kind, next(items), count)
 
 
 class Array(Kind):
@@ -150,10 +150,10 @@ class Array(Kind):
         return (len(value),)
 
     def pack(self, value: Any) -> bytes:
-        return _packed(self.kind, value)
+        return _pack_values(self.kind, value)
 
     def unpack(self, data: bytes) -> Any:
-        return _unpacked(self.kind, data, len(data) // self.kind.size)
+        return _unpack_values(self.kind, data, len(data) // self.kind.size)
 
 
 class Data(Array):
@@ -169,11 +169,11 @@ class Data(Array):
         return data
 
 
-def _packed(kind: Kind, values: Iterable[Any]) -> bytes:
+def _pack_values(kind: Kind, values: Iterable[Any]) -> bytes:
     return b"".join([kind.struct.pack(*kind.items(value)) for value in values])
 
 
-def _unpacked(kind: Kind, data: bytes, count: int) -> tuple[Any, ...]:
+def _unpack_values(kind: Kind, data: bytes, count: int) -> tuple[Any, ...]:
     return tuple(kind.value(iter(items)) for items in kind.struct.iter_unpack(data[: count * kind.size]))
 
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
-from hashell.model.release import OUR_MARK
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.values import integer_of
 from hashell.model.version import FEATURE_SET
 from hashell.model.waits import WAITS, Wait, decode_waits
@@ -104,10 +104,10 @@ class CrmdClient:
 
     async def ping_dc(self, timeout: float = CALL_TIMEOUT) -> ControllerState:
         """Return the DC's state. Raises TimeoutError if there is no DC."""
-        return _state(await self._call(self._request("ping", sys_to="dc"), timeout))
+        return _parse_ping_reply(await self._call(self._request("ping", sys_to="dc"), timeout))
 
     async def ping(self, node: str, timeout: float = CALL_TIMEOUT) -> ControllerState:
-        return _state(await self._call(self._request("ping", sys_to="crmd", host_to=node), timeout))
+        return _parse_ping_reply(await self._call(self._request("ping", sys_to="crmd", host_to=node), timeout))
 
     async def waits(self, timeout: float = CALL_TIMEOUT) -> tuple[Wait, ...]:
         """Return the conditions that the DC is waiting for. Raises TimeoutError if there is no DC."""
@@ -134,7 +134,7 @@ class CrmdClient:
         if cib_only:
             operation.set("mode", "cib")
         message = self._request("lrm_delete", sys_to="crmd", host_to="" if cib_only else router or node, data=operation)
-        answer = await self._call(message, matches=_acknowledges(rsc.id))
+        answer = await self._call(message, matches=_ack_matcher(rsc.id))
         result = next(answer.iter("lrm_rsc_op"), None)
         rc = integer_of(result, "rc-code") if result is not None else 0
         if rc == ExitCode.INSUFFICIENT_PRIV:
@@ -146,7 +146,7 @@ class CrmdClient:
         """Have `node` report a failure of the resource."""
         operation = self._resource_operation(rsc, node, router)
         message = self._request("lrm_fail", sys_to="crmd", host_to=router or node, data=operation)
-        await self._call(message, matches=_acknowledges(rsc.id))
+        await self._call(message, matches=_ack_matcher(rsc.id))
 
     async def reprobe(self, node: str = "", router: str = "") -> None:
         """Clear the operation history of one node, or all, and probe the resources again."""
@@ -223,7 +223,7 @@ class CrmdClient:
             self._on_lost()
 
 
-def _acknowledges(resource: str) -> _Match:
+def _ack_matcher(resource: str) -> _Match:
     def matches(answer: etree._Element) -> bool:
         found = next(answer.iter("lrm_resource"), None)
         return answer.get("crm_task") == "lrm_invoke" and found is not None and found.get("id") == resource
@@ -231,11 +231,11 @@ def _acknowledges(resource: str) -> _Match:
     return matches
 
 
-def _state(answer: etree._Element) -> ControllerState:
+def _parse_ping_reply(answer: etree._Element) -> ControllerState:
     ping = next(answer.iter("ping_response"), None)
     if ping is None:
         raise IpcError(errno.EPROTO, "the controller's answer to a ping has no state")
-    is_ours = ping.get("make") == OUR_MARK
+    is_ours = ping.get("make") == HASHELL_MARKER
     return ControllerState(
         ping.get("crm_subsystem") or "", ping.get("crmd_state") or "", answer.get("src") or "", is_ours
     )

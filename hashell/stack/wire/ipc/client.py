@@ -22,17 +22,17 @@ from hashell.stack.wire.ipc.shmring import Ring
 from hashell.stack.wire.ipc.wakebytes import WakeBytes
 
 _RETRY_SECONDS = 0.01
-_PARTING_SECONDS = 1.0
+_CLOSE_SECONDS = 1.0
 _FIRST_POLL_SECONDS = 0.0005
 _LAST_POLL_SECONDS = 0.01
 _CONNECT_RETRY_SECONDS = 0.1
 # Messages read before yielding to the event loop. Each may take milliseconds, which delays timers.
 _BURST = 10
 # Events still read after the server has disconnected.
-_LAST_WORDS = 100
-_NOT_YET = (errno.ECONNREFUSED, errno.EAGAIN, errno.ENOENT, errno.ENOTCONN, errno.ECONNRESET, errno.EPIPE)
+_FINAL_EVENTS = 100
+_RETRYABLE_ERRNOS = (errno.ECONNREFUSED, errno.EAGAIN, errno.ENOENT, errno.ENOTCONN, errno.ECONNRESET, errno.EPIPE)
 
-_SNATCHED = 200  # retries with fresh socket names when another process binds ours first
+_BIND_RETRIES = 200  # retries with fresh socket names when another process binds ours first
 
 log = logging.getLogger(__name__)
 
@@ -41,7 +41,7 @@ class IpcError(OSError):
     """The service is unreachable, refused the connection or disconnected; see `errno`."""
 
 
-class StrangerError(IpcError):
+class UntrustedServerError(IpcError):
     """An untrusted user's process holds the service's socket name. `diagnostic` identifies it."""
 
     def __init__(self, diagnostic: ServedByStranger) -> None:
@@ -172,14 +172,14 @@ class IpcClient:
             try:
                 async with asyncio.timeout(patience):
                     return await self._connect_once()
-            except (TimeoutError, StrangerError):
+            except (TimeoutError, UntrustedServerError):
                 raise
             except OSError as error:
-                if error.errno == errno.EADDRINUSE and snatched < _SNATCHED:
+                if error.errno == errno.EADDRINUSE and snatched < _BIND_RETRIES:
                     # A process that watches the kernel's socket list bound one of our names first.
                     snatched += 1
                     continue
-                if error.errno not in _NOT_YET or loop.time() >= deadline:
+                if error.errno not in _RETRYABLE_ERRNOS or loop.time() >= deadline:
                     raise IpcError(error.errno, f"{self.name}: {error.strerror}") from None
             except ValueError as error:
                 raise IpcError(errno.EPROTO, f"{self.name}: {error}") from None
@@ -192,7 +192,7 @@ class IpcClient:
             setup.connect(qbframe.abstract_address(self.name))
             self.server = services.peer_of(setup)
             if self.server.uid not in self._servers:
-                raise StrangerError(services.served_by_stranger(self.name, self.server))
+                raise UntrustedServerError(services.diagnose_untrusted_server(self.name, self.server))
             await loop.sock_sendall(setup, qbframe.encode_connect_request(self.max_message, self._wish))
             received = b""
             while len(received) < qbframe.CONNECT_RESPONSE.size:
@@ -223,12 +223,12 @@ class IpcClient:
     async def close(self) -> None:
         """Disconnect once the server has read all requests, or after one second. `on_lost` is not called."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(_PARTING_SECONDS):
-                while self.connected and (self._queue or self._unread()):
+            async with asyncio.timeout(_CLOSE_SECONDS):
+                while self.connected and (self._queue or self._has_unread_requests()):
                     await asyncio.sleep(_RETRY_SECONDS)
         self._tear_down()
 
-    def _unread(self) -> bool:
+    def _has_unread_requests(self) -> bool:
         """Return whether the server has unread requests, which it would lose on replying to a closed client."""
         if not isinstance(self._transport, _SocketTransport):
             return False
@@ -257,7 +257,7 @@ class IpcClient:
         if self._waiter and not self._waiter.done():
             self._waiter.set_exception(IpcError(errno.ENOTCONN, f"{self.name}: the server closed the connection"))
 
-    def _lose(self) -> None:
+    def _handle_disconnect(self) -> None:
         if self.connected:
             self._tear_down()
             if self._on_lost:
@@ -316,7 +316,7 @@ class IpcClient:
                 sent = self._write(transport, self._queue[0])
             except OSError as error:
                 log.debug("%s: sending failed: %s", self.name, error)
-                self._lose()
+                self._handle_disconnect()
                 return
             if not sent:
                 return
@@ -403,7 +403,7 @@ class IpcClient:
                 self._response(message)
         except OSError as error:
             log.error("%s: %s", self.name, error)
-            self._lose()
+            self._handle_disconnect()
         return received
 
     def _response(self, message: bytes) -> None:
@@ -419,7 +419,7 @@ class IpcClient:
         except BlockingIOError:
             return None
         except OSError:
-            self._lose()
+            self._handle_disconnect()
             return None
         sender, fault = sender_of(ancillary), qbframe.check_size(message)
         if sender is not None and sender not in self._servers:
@@ -456,15 +456,15 @@ class IpcClient:
                 message = self._transport.events.read()
             except OSError as error:
                 log.error("%s: %s", self.name, error)
-                self._lose()
+                self._handle_disconnect()
                 return
             if message is not None:
                 self._take_wakeup()
                 self._on_event(message)
                 return
         if not self._take_wakeup():
-            self._event_readable(_LAST_WORDS)
-            self._lose()
+            self._event_readable(_FINAL_EVENTS)
+            self._handle_disconnect()
 
     def _take_wakeup(self) -> bool:
         """Consume one event's wake-up byte. Return False if the server has disconnected."""

@@ -12,13 +12,13 @@ from typing import Protocol
 
 _MIB = 1024 * 1024
 _JOB_SECONDS = 0.02  # polling interval while a background job runs
-_TRIFLE_SECONDS = 0.001
+_NEGLIGIBLE_SECONDS = 0.001
 # Throttling must not last so long that a waiting client considers the daemon dead.
 _LONGEST_PAUSE_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Allowance:
+class QuotaLimits:
     """The resource limits of one user. None means unlimited."""
 
     connections: int | None
@@ -30,15 +30,15 @@ class Allowance:
     patient: bool  # pause the user's requests while a background job runs for that user
 
 
-GUEST = Allowance(
+UNPRIVILEGED_LIMITS = QuotaLimits(
     connections=100, greetings=32, buffers=64 * _MIB, waiting=32 * _MIB, share=0.25, credit=1.0, patient=True
 )
-HOST = Allowance(
+PRIVILEGED_LIMITS = QuotaLimits(
     connections=None, greetings=512, buffers=None, waiting=256 * _MIB, share=1.0, credit=float("inf"), patient=False
 )
 
 
-class Waiting(Protocol):
+class ClientQueue(Protocol):
     """A queue of messages for one client."""
 
     def give_up(self, reason: str) -> None:
@@ -48,16 +48,16 @@ class Waiting(Protocol):
 class Account:
     """One user's current resource usage in a daemon."""
 
-    def __init__(self, allowance: Allowance) -> None:
+    def __init__(self, allowance: QuotaLimits) -> None:
         self.allowance = allowance
         self.connections = 0
         self.buffers = 0
         self._jobs = 0  # running background jobs
-        self._waiting: dict[Waiting, int] = {}
+        self._waiting: dict[ClientQueue, int] = {}
         self._total = 0
         self._used = self._since = 0.0
 
-    def admits(self) -> bool:
+    def allows_connection(self) -> bool:
         """Return whether the user may open another connection."""
         return self.allowance.connections is None or self.connections < self.allowance.connections
 
@@ -69,7 +69,7 @@ class Account:
 
     # -- messages that wait -------------------------------------------------------------------------------
 
-    def waits(self, queue: Waiting, size: int) -> None:
+    def waits(self, queue: ClientQueue, size: int) -> None:
         """Add `size` bytes, possibly negative, to `queue`. Over quota, disconnect the client with the most queued."""
         self._total += size
         left = self._waiting.get(queue, 0) + size
@@ -91,27 +91,29 @@ class Account:
         """Record the end of a background job."""
         self._jobs -= 1
 
-    def worked(self, seconds: float, now: float) -> None:
+    def charge_time(self, seconds: float, now: float) -> None:
         """Charge the user for the CPU time spent on a request."""
         most = self.allowance.credit + _LONGEST_PAUSE_SECONDS * self.allowance.share
-        self._used = min(self._owed(now) + seconds, most)
+        self._used = min(self._time_debt(now) + seconds, most)
         self._since = now
 
     def pause(self, now: float) -> float:
         """Return the seconds to wait before reading the user's next request, or 0."""
         if self._jobs and self.allowance.patient:
             return _JOB_SECONDS
-        over = self._owed(now) - self.allowance.credit
-        return over / self.allowance.share if over > _TRIFLE_SECONDS else 0.0
+        over = self._time_debt(now) - self.allowance.credit
+        return over / self.allowance.share if over > _NEGLIGIBLE_SECONDS else 0.0
 
-    def _owed(self, now: float) -> float:
+    def _time_debt(self, now: float) -> float:
         return max(0.0, self._used - (now - self._since) * self.allowance.share)
 
 
-class Guests:
+class UserQuotas:
     """The quota accounts of a daemon's users. `hosts` are the privileged user ids."""
 
-    def __init__(self, hosts: Iterable[int], guest: Allowance = GUEST, host: Allowance = HOST) -> None:
+    def __init__(
+        self, hosts: Iterable[int], guest: QuotaLimits = UNPRIVILEGED_LIMITS, host: QuotaLimits = PRIVILEGED_LIMITS
+    ) -> None:
         self._hosts = frozenset(hosts)
         self._guest, self._host = guest, host
         self._accounts: dict[int, Account] = {}

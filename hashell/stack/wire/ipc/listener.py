@@ -19,7 +19,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
-from hashell.stack.wire.ipc.guests import Guests
+from hashell.stack.wire.ipc.guests import UserQuotas
 from hashell.stack.wire.ipc.places import IpcNameInUse
 
 _BACKLOG = 4096
@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 
 
 @dataclass(eq=False)
-class _Arrival:
+class _PendingClient:
     """A client that has connected but not yet sent its connection request."""
 
     setup: socket.socket
@@ -59,7 +59,7 @@ class Listener:
     def __init__(
         self,
         name: str,
-        guests: Guests,
+        guests: UserQuotas,
         authorise: Callable[[Credentials], int],
         admit: Callable[[socket.socket, Credentials, int, int | None], None],
         held: int = -1,
@@ -70,7 +70,7 @@ class Listener:
         self._admit = admit
         self._held = held
         self._listener: socket.socket | None = None
-        self._arrivals: dict[int, list[_Arrival]] = {}  # by uid (-1 for refused clients), oldest first
+        self._arrivals: dict[int, list[_PendingClient]] = {}  # by uid (-1 for refused clients), oldest first
         self._turned_away: dict[Credentials, float] = {}
 
     def open(self) -> None:
@@ -86,15 +86,15 @@ class Listener:
         except OSError as error:
             listener.close()
             if error.errno == errno.EADDRINUSE:
-                raise HashellError(self._taken()) from None
+                raise HashellError(self._diagnose_name_conflict()) from None
             raise
         self._listener = listener
         asyncio.get_running_loop().add_reader(listener, self._accept)
 
-    def _taken(self) -> Diagnostic:
+    def _diagnose_name_conflict(self) -> Diagnostic:
         who = services.holder_of(self._name)
         if who is not None and self._guests.is_guest(who.uid):
-            return services.served_by_stranger(self._name, who)
+            return services.diagnose_untrusted_server(self._name, who)
         return IpcNameInUse(name=self._name, holder=services.describe(who) if who else "")
 
     def close(self) -> None:
@@ -105,7 +105,7 @@ class Listener:
             self._listener = None
         for arrivals in list(self._arrivals.values()):
             for arrival in list(arrivals):
-                self._turn_out(arrival)
+                self._drop_pending(arrival)
 
     def _accept(self) -> None:
         for _ in range(_BURST):
@@ -130,20 +130,20 @@ class Listener:
     def _receive(self, setup: socket.socket) -> None:
         setup.setblocking(False)
         who = services.peer_of(setup)
-        arrival = _Arrival(setup, who, self._refusal(setup, who))
+        arrival = _PendingClient(setup, who, self._refusal(setup, who))
         key, most = (-1, _REFUSED) if arrival.refused else (who.uid, self._guests.account(who.uid).allowance.greetings)
         arrivals = self._arrivals.setdefault(key, [])
         arrivals.append(arrival)
         loop = asyncio.get_running_loop()
-        arrival.timer = loop.call_later(_HANDSHAKE_SECONDS, self._turn_out, arrival)
-        loop.add_reader(setup, self._hear, arrival)
+        arrival.timer = loop.call_later(_HANDSHAKE_SECONDS, self._drop_pending, arrival)
+        loop.add_reader(setup, self._read_connect_request, arrival)
         # Most clients have sent their request by now. Over the limit, the oldest idle one is dropped.
-        self._hear(arrival)
+        self._read_connect_request(arrival)
         if len(arrivals) > most:
             oldest = arrivals[0]
-            self._hear(oldest)
+            self._read_connect_request(oldest)
             if oldest in arrivals:
-                self._turn_out(oldest)
+                self._drop_pending(oldest)
 
     def _refusal(self, setup: socket.socket, who: Credentials) -> int:
         now = asyncio.get_running_loop().time()
@@ -162,12 +162,12 @@ class Listener:
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
         part = _GUESTS_FILES if self._guests.is_guest(who.uid) else _HOSTS_FILES
         short = files != resource.RLIM_INFINITY and setup.fileno() >= files * part
-        if short or not self._guests.account(who.uid).admits():
+        if short or not self._guests.account(who.uid).allows_connection():
             log.warning("%s: refusing clients of user id %d: too many connections", self._name, who.uid)
             return errno.EMFILE
         return 0
 
-    def _hear(self, arrival: _Arrival) -> None:
+    def _read_connect_request(self, arrival: _PendingClient) -> None:
         wanted = qbframe.CONNECT_REQUEST.size
         try:
             data = arrival.setup.recv(wanted - len(arrival.received))
@@ -187,12 +187,12 @@ class Listener:
             arrival.setup.close()
             return
         if arrival.refused:
-            answer(arrival.setup, Handshake(-arrival.refused))
+            send_handshake(arrival.setup, Handshake(-arrival.refused))
             arrival.setup.close()
         else:
             self._admit(arrival.setup, arrival.who, size, wish)
 
-    def _forget(self, arrival: _Arrival) -> None:
+    def _forget(self, arrival: _PendingClient) -> None:
         for key in (-1, arrival.who.uid):
             arrivals = self._arrivals.get(key, [])
             if arrival in arrivals:
@@ -203,12 +203,12 @@ class Listener:
             arrival.timer.cancel()
         asyncio.get_running_loop().remove_reader(arrival.setup)
 
-    def _turn_out(self, arrival: _Arrival) -> None:
+    def _drop_pending(self, arrival: _PendingClient) -> None:
         self._forget(arrival)
         arrival.setup.close()
 
 
-def answer(setup: socket.socket, handshake: Handshake) -> bool:
+def send_handshake(setup: socket.socket, handshake: Handshake) -> bool:
     """Send the handshake reply to a client. Return False if it has disconnected."""
     try:
         return setup.send(qbframe.encode_handshake(handshake), socket.MSG_NOSIGNAL) == qbframe.CONNECT_RESPONSE.size

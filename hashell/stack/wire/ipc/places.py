@@ -40,17 +40,17 @@ class IpcNameInUse(Diagnostic):
         return f"the IPC service {self.name} is already served by {self.holder or 'another process'}"
 
 
-def shared_place() -> str:
+def shared_ipc_dir() -> str:
     """Return the default directory for connection files. It is world-writable, so any user can fill it up."""
     return "/dev/shm" if os.access("/dev/shm", os.W_OK) else "/tmp"
 
 
-def own_place(settings: NodeSettings, *, root: bool | None = None) -> Path:
+def fallback_ipc_dir(settings: NodeSettings, *, root: bool | None = None) -> Path:
     """Return the fallback for a full shared directory. Root and the cluster user have separate ones."""
     return settings.run_dir if (os.geteuid() == 0 if root is None else root) else settings.run_dir / "ipc"
 
 
-def make_folder(parent: str, fd: int, client_pid: int) -> str:
+def make_connection_dir(parent: str, fd: int, client_pid: int) -> str:
     """Create and return a connection's directory in `parent`, named as libqb does. Raises OSError.
 
     The connection's datagram sockets use the same name, so it must be unguessable, or another process could bind them
@@ -65,7 +65,7 @@ def make_folder(parent: str, fd: int, client_pid: int) -> str:
             return folder
 
 
-def give_file(fd: int, client: Credentials, share_gid: int) -> None:
+def grant_file_access(fd: int, client: Credentials, share_gid: int) -> None:
     """Grant only the client and the server read and write access to a connection file.
 
     Any user who can write to the file can impersonate the client. A non-root daemon cannot change the owner, so it sets
@@ -93,16 +93,16 @@ def offered_kind(settings: NodeSettings) -> int:
     return qbframe.SOCKET if wanted.lower() == "socket" else qbframe.SHM
 
 
-def remove_stale_folders(settings: NodeSettings) -> None:
+def remove_stale_dirs(settings: NodeSettings) -> None:
     """Remove connection directories left by killed servers with this IPC prefix. No such server may be running.
 
     The empty prefix also matches other libqb servers, so in that case only directories of dead processes are removed.
     """
     ipc_prefix = settings.ipc_prefix
-    places = Path("/dev/shm"), own_place(settings, root=True), own_place(settings, root=False)
+    places = Path("/dev/shm"), fallback_ipc_dir(settings, root=True), fallback_ipc_dir(settings, root=False)
     for folder in sorted(found for place in places for found in place.glob("qb-*-*-*-*")):
         with contextlib.suppress(OSError, ValueError):
-            if ipc_prefix or not _lives(int(folder.name.split("-")[1])):
+            if ipc_prefix or not _is_process_alive(int(folder.name.split("-")[1])):
                 _remove_files(folder, ipc_prefix)
                 folder.rmdir()
 
@@ -117,7 +117,7 @@ def _remove_files(folder: Path, ipc_prefix: str) -> None:
         files = sorted(os.listdir(handle))
         ours = os.getuid() in (0, os.fstat(handle).st_uid)
         # An empty directory may belong to another server that is about to create its files.
-        if not ours or not files or not all(_belongs(file, ipc_prefix) for file in files):
+        if not ours or not files or not all(_has_ipc_prefix(file, ipc_prefix) for file in files):
             raise PermissionError(errno.EPERM, "the directory does not belong to this node")
         for file in files:
             os.unlink(file, dir_fd=handle)
@@ -125,11 +125,11 @@ def _remove_files(folder: Path, ipc_prefix: str) -> None:
         os.close(handle)
 
 
-def _belongs(file: str, ipc_prefix: str) -> bool:
+def _has_ipc_prefix(file: str, ipc_prefix: str) -> bool:
     return any(file.startswith(f"qb-{channel}-{ipc_prefix}") for channel in _CHANNELS)
 
 
-def _lives(pid: int) -> bool:
+def _is_process_alive(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

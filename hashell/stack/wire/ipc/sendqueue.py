@@ -17,7 +17,7 @@ _FLUSH_BURST = 200
 
 
 @dataclass(frozen=True, slots=True)
-class Unmade:
+class DeferredMessage:
     """A message that is slow to build. `make()` runs in a thread, so that other clients are still served."""
 
     make: Callable[[], bytes]
@@ -76,12 +76,12 @@ class SendQueue:
     def retry_later(self, seconds: float = RETRY_SECONDS) -> None:
         self._waiting = asyncio.get_running_loop().call_later(seconds, self.flush)
 
-    def send(self, message: bytes | Unmade, limit: int) -> None:
+    def send(self, message: bytes | DeferredMessage, limit: int) -> None:
         """Send now or queue; `limit` is the number of messages that may wait."""
         now = asyncio.get_running_loop().time()
         if not self._queue:
             self._progress = now
-        if isinstance(message, Unmade):
+        if isinstance(message, DeferredMessage):
             item = _Item(None)
             self._make(item, message.make)
         else:
@@ -98,9 +98,9 @@ class SendQueue:
         if self._account is not None:
             self._account.begin()
         made = asyncio.get_running_loop().run_in_executor(None, make)
-        made.add_done_callback(functools.partial(self._made, item))
+        made.add_done_callback(functools.partial(self._finish_deferred, item))
 
-    def _made(self, item: _Item, made: asyncio.Future[bytes]) -> None:
+    def _finish_deferred(self, item: _Item, made: asyncio.Future[bytes]) -> None:
         if self._account is not None:
             self._account.end()
         if made.cancelled() or item not in self._queue:

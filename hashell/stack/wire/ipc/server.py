@@ -18,11 +18,11 @@ from dataclasses import replace
 from hashell.stack.faults import internal_error
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
-from hashell.stack.wire.ipc.guests import Guests
-from hashell.stack.wire.ipc.listener import Listener, answer
-from hashell.stack.wire.ipc.places import give_file, make_folder, shared_place
-from hashell.stack.wire.ipc.sendqueue import Unmade
-from hashell.stack.wire.ipc.serverends import DatagramEnd, RingEnd
+from hashell.stack.wire.ipc.guests import UserQuotas
+from hashell.stack.wire.ipc.listener import Listener, send_handshake
+from hashell.stack.wire.ipc.places import grant_file_access, make_connection_dir, shared_ipc_dir
+from hashell.stack.wire.ipc.sendqueue import DeferredMessage
+from hashell.stack.wire.ipc.serverends import ShmServerTransport, SocketServerTransport
 from hashell.stack.wire.ipc.shmserver import usable as rings_usable
 
 _BURST = 50
@@ -45,7 +45,7 @@ class Connection:
         self._server = server
         self._setup = setup
         self._folder = ""
-        self._end: DatagramEnd | RingEnd | None = None
+        self._end: SocketServerTransport | ShmServerTransport | None = None
         self._rest: asyncio.Handle | None = None
         self.account = server.guests.account(who.uid)
         self._paused = False
@@ -58,12 +58,12 @@ class Connection:
 
     # -- for the owner ------------------------------------------------------------------------------------
 
-    def respond(self, message: bytes | Unmade) -> None:
+    def respond(self, message: bytes | DeferredMessage) -> None:
         """Send on the response channel, in order; waits in a queue when the client is slow."""
         if self._end and not self.closed and not self._parted:
             self._end.responses.send(message, self.queue_limit)
 
-    def event(self, message: bytes | Unmade) -> None:
+    def event(self, message: bytes | DeferredMessage) -> None:
         """Send on the event channel, in order; waits in a queue when the client is slow."""
         if self._end and not self.closed and not self._parted:
             self._end.events.send(message, self.queue_limit)
@@ -104,7 +104,7 @@ class Connection:
         """Release one `keep`, and finish closing if the client has disconnected."""
         self._kept -= 1
         if self._parted and not self.closed:
-            self._part()
+            self._drain_and_close()
 
     # -- transport ----------------------------------------------------------------------------------------
 
@@ -112,7 +112,7 @@ class Connection:
         self.account.connections += 1
         self.account.buffers += self.max_message
         try:
-            self._open_in(shared_place(), name, kind)
+            self._open_in(shared_ipc_dir(), name, kind)
         except OSError as error:
             if error.errno not in _FULL or not self._server.own_place:
                 raise
@@ -124,15 +124,15 @@ class Connection:
         return replace(self._end.handshake, handle=self._setup.fileno())
 
     def _open_in(self, parent: str, name: str, kind: int) -> None:
-        self._folder = make_folder(parent, self._setup.fileno(), self.pid)
+        self._folder = make_connection_dir(parent, self._setup.fileno(), self.pid)
         place = name, self._folder, self.max_message, self._give, self._evict
         if kind == qbframe.SHM:
             try:
-                self._end = RingEnd(*place, self._setup)
+                self._end = ShmServerTransport(*place, self._setup)
                 return
             except OSError as error:
                 log.info("%r: served without shared memory: %s", self, error)
-        self._end = DatagramEnd(*place, self._readable)
+        self._end = SocketServerTransport(*place, self._readable)
 
     def _remove_folder(self) -> None:
         if self._folder:
@@ -140,7 +140,7 @@ class Connection:
                 os.rmdir(self._folder)
 
     def _give(self, fd: int) -> None:
-        give_file(fd, self.credentials, self._server.share_gid)
+        grant_file_access(fd, self.credentials, self._server.share_gid)
 
     def _readable(self, at_once: int = _BURST) -> None:
         end = self._end
@@ -179,20 +179,20 @@ class Connection:
         if seconds and self._end is not None:
             self._paused = True
             self._end.listen(False)
-            loop.call_later(seconds, self._go_on)
+            loop.call_later(seconds, self._resume_reading)
         return self._paused
 
-    def _go_on(self) -> None:
+    def _resume_reading(self) -> None:
         self._paused = False
         if self._end is None or self.closed:
             return
         if self._parted:
-            self._part()
+            self._drain_and_close()
             return
         self._end.listen(True)
         self._readable()
 
-    def _part(self) -> None:
+    def _drain_and_close(self) -> None:
         """Handle a client's disconnect, first processing the requests that it had already sent."""
         self._parted = True
         asyncio.get_running_loop().remove_reader(self._setup)
@@ -250,12 +250,12 @@ class IpcServer:
         max_message: int = 131072,
         kind: int = qbframe.SHM,
         share_gid: int = -1,
-        guests: Guests | None = None,
+        guests: UserQuotas | None = None,
         held: int = -1,
         own_place: str = "",
     ) -> None:
         self.name = name
-        self.guests = guests or Guests((0, os.geteuid()))
+        self.guests = guests or UserQuotas((0, os.geteuid()))
         self.share_gid = share_gid
         self.own_place = own_place
         self._kind = kind if rings_usable() else qbframe.SOCKET
@@ -295,16 +295,16 @@ class IpcServer:
         except (OSError, ValueError) as error:
             log.error("%s: cannot serve %r: %s", self.name, connection, error)
             greeting = Handshake(-(getattr(error, "errno", None) or errno.ENAMETOOLONG))
-        if not answer(setup, greeting) or greeting.error:
+        if not send_handshake(setup, greeting) or greeting.error:
             connection._shut()
             return
-        asyncio.get_running_loop().add_reader(setup, self._alive, connection)
+        asyncio.get_running_loop().add_reader(setup, self._read_setup_socket, connection)
         self.connections.append(connection)
         self._on_connect(connection)
 
     # -- connected ----------------------------------------------------------------------------------------
 
-    def _alive(self, connection: Connection) -> None:
+    def _read_setup_socket(self, connection: Connection) -> None:
         try:
             data = connection._setup.recv(4096)
         except BlockingIOError:
@@ -317,7 +317,7 @@ class IpcServer:
         if data:
             connection._readable()
             return
-        connection._part()
+        connection._drain_and_close()
 
     def _deliver(self, connection: Connection, message: bytes) -> None:
         began = time.thread_time()
@@ -326,7 +326,7 @@ class IpcServer:
         except Exception as error:
             internal_error(error, f"{connection!r}: a request could not be handled", message)
             self._drop(connection, "")
-        connection.account.worked(time.thread_time() - began, asyncio.get_running_loop().time())
+        connection.account.charge_time(time.thread_time() - began, asyncio.get_running_loop().time())
 
     def _drop(self, connection: Connection, reason: str) -> None:
         if connection.closed:

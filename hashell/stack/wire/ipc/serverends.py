@@ -15,10 +15,10 @@ from collections.abc import Callable
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.datagrams import Outbox, receive_datagram, widen_buffers
 from hashell.stack.wire.ipc.frame import Handshake
-from hashell.stack.wire.ipc.shmserver import RingBox, ServerRing
+from hashell.stack.wire.ipc.shmserver import RingSendQueue, ServerRing
 
 
-class DatagramEnd:
+class SocketServerTransport:
     """The server side of a QB_IPC_SOCKET connection.
 
     `give(fd)` grants the client access to a new file, and `readable()` is called when requests arrive.
@@ -96,7 +96,7 @@ class DatagramEnd:
             os.unlink(self._control)
 
 
-class RingEnd:
+class ShmServerTransport:
     """The server side of a QB_IPC_SHM connection. The `setup` socket carries wake-ups for requests and events."""
 
     announced_on_setup = True
@@ -121,8 +121,8 @@ class RingEnd:
             raise
         self._requests, responses, events = self._rings
         self.handshake = Handshake(0, qbframe.SHM, max_message, 0, *(ring.base for ring in self._rings))
-        self.responses = RingBox(responses, give_up)
-        self.events = RingBox(events, give_up, setup)
+        self.responses = RingSendQueue(responses, give_up)
+        self.events = RingSendQueue(events, give_up, setup)
         self.event_fd = setup.fileno()  #: carries one byte for each event
 
     def listen(self, wanted: bool) -> None:

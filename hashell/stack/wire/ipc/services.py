@@ -26,10 +26,10 @@ _STREAM = "0001"
 # Corosync's services.
 RING = ("cmap", "cpg", "quorum", "votequorum", "cfg")
 # Pacemaker's services: those that only root may serve, and those that the cluster user may serve too.
-OF_ROOT = ("pacemakerd", "stonith-ng", "lrmd")
-OF_CLUSTER = ("cib_rw", "cib_ro", "cib_shm", "attrd", "pengine", "crmd")
+ROOT_SERVICES = ("pacemakerd", "stonith-ng", "lrmd")
+CLUSTER_USER_SERVICES = ("cib_rw", "cib_ro", "cib_shm", "attrd", "pengine", "crmd")
 #: Every name that a node serves.
-SERVICES = (*RING, *OF_ROOT, *OF_CLUSTER)
+SERVICES = (*RING, *ROOT_SERVICES, *CLUSTER_USER_SERVICES)
 
 
 class ServedByStranger(Diagnostic):
@@ -49,13 +49,13 @@ def trusted_servers(settings: NodeSettings, service: str) -> frozenset[int]:
     """Return the user ids that are trusted to serve `service`."""
     if not settings.user:
         return frozenset((0, os.geteuid()))
-    if service in OF_CLUSTER:
+    if service in CLUSTER_USER_SERVICES:
         with contextlib.suppress(KeyError):
             return frozenset((0, pwd.getpwnam(settings.user).pw_uid))
     return frozenset((0,))
 
 
-def served_by_stranger(name: str, who: Credentials) -> ServedByStranger:
+def diagnose_untrusted_server(name: str, who: Credentials) -> ServedByStranger:
     """Build the diagnostic for an untrusted process that holds the socket `name`."""
     return ServedByStranger(name=name, holder=describe(who), pid=who.pid)
 

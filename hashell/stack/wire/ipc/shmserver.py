@@ -184,7 +184,7 @@ class ServerRing:
         return message
 
 
-class RingBox(SendQueue):
+class RingSendQueue(SendQueue):
     """A send queue for one ring buffer. For events, pass the `setup` socket, which gets one wake-up byte each."""
 
     def __init__(self, ring: ServerRing, give_up: Callable[[str], None], setup: socket.socket | None = None) -> None:

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.values import integer_of
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.ra.agent import AgentId
 
 PROTOCOL_VERSION = "1.2"
@@ -41,9 +41,11 @@ def write_parameters(parent: etree._Element, params: Mapping[str, str]) -> None:
     attributes = etree.SubElement(parent, "attributes")
     for name, value in params.items():
         if _XML_NAME.match(name):
-            attributes.set(name, representable(value))
+            attributes.set(name, replace_invalid_xml(value))
         else:
-            etree.SubElement(attributes, "param", {"name": representable(name), "value": representable(value)})
+            etree.SubElement(
+                attributes, "param", {"name": replace_invalid_xml(name), "value": replace_invalid_xml(value)}
+            )
 
 
 def reply(origin: str, rc: int, call_id: int) -> etree._Element:
@@ -152,7 +154,7 @@ def result_event(op: Operation, kind: str = "lrmd_rsc_exec") -> etree._Element:
         ("lrmd_rsc_output", result.output),
     ):
         if text:
-            event.set(name, representable(text))
+            event.set(name, replace_invalid_xml(text))
     write_parameters(event, op.parameters)
     return event
 

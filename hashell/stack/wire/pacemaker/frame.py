@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.foreigntext import FROM_OURS, TextLimits, check_unpacked
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits, check_unpacked
 from hashell.model.xmltext import compact
 
 HEADER = struct.Struct("=i4xi4xi4xIIIB3x")
@@ -71,10 +71,10 @@ class Frame:
 
 def encode(ident: int, flags: int, text: bytes, limit: int = DEFAULT_BUFFER) -> bytes:
     """Encode a message in the legacy format, compressed when header and text with its NUL reach `limit` bytes."""
-    return LongText(text, limit).frame(ident, flags)
+    return SharedPayload(text, limit).frame(ident, flags)
 
 
-class LongText:
+class SharedPayload:
     """A message body for many clients, compressed only once, on first use. Thread-safe."""
 
     def __init__(self, text: bytes, limit: int = DEFAULT_BUFFER) -> None:
@@ -95,7 +95,7 @@ class LongText:
         return HEADER.pack(ident, HEADER.size + size, 0, plain, size, flags | COMPRESSED, VERSION) + self._packed
 
 
-def decode(message: bytes, limits: TextLimits = FROM_OURS) -> Frame:
+def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
     """Decode a message of either format, or one part of a multipart message. Raises FrameError."""
     if len(message) < HEADER.size:
         ident = struct.unpack_from("=i", message)[0] if len(message) >= 4 else 0
@@ -126,7 +126,7 @@ def decode(message: bytes, limits: TextLimits = FROM_OURS) -> Frame:
     return Frame(ident, flags, body[:-1], part)
 
 
-def unpack(packed: bytes, plain_size: int, limits: TextLimits = FROM_OURS) -> bytes:
+def unpack(packed: bytes, plain_size: int, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> bytes:
     """Decompress to exactly `plain_size` bytes. Raises ValueError."""
     check_unpacked(plain_size, len(packed), limits)
     decompressor = bz2.BZ2Decompressor()

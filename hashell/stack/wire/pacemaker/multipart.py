@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hashell.model.foreigntext import FROM_OURS, TextLimits
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits
 from hashell.stack.wire.pacemaker.frame import (
     DEFAULT_BUFFER,
     MULTIPART,
@@ -40,7 +40,7 @@ def _encode_part(ident: int, flags: int, number: int, text: bytes) -> bytes:
 class Reassembler:
     """Turns what arrives on one channel, in either format, into complete messages of at most `limits.size` bytes."""
 
-    def __init__(self, limits: TextLimits = FROM_OURS) -> None:
+    def __init__(self, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> None:
         self._limits = limits
         self._first: Frame | None = None
         self._text = bytearray()

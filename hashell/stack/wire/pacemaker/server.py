@@ -16,21 +16,27 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
-from hashell.model.foreigntext import FROM_GUESTS, FROM_OURS, ForeignTextError, TextLimits, parse_foreign
-from hashell.model.readable import MESSAGE_LEVELS, too_deep
+from hashell.model.foreigntext import (
+    PRIVILEGED_XML_LIMITS,
+    UNPRIVILEGED_XML_LIMITS,
+    TextLimits,
+    UntrustedXmlError,
+    parse_untrusted,
+)
+from hashell.model.readable import MESSAGE_LEVELS, is_too_deep
 from hashell.settings import NodeSettings
-from hashell.stack.faults import SENDER, internal_error, is_guest_refused, is_refused
+from hashell.stack.faults import SENDER, internal_error, is_refused, is_user_refused
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.ipc.guests import Account, Guests
-from hashell.stack.wire.ipc.places import offered_kind, own_place
-from hashell.stack.wire.ipc.sendqueue import Unmade
+from hashell.stack.wire.ipc.guests import Account, UserQuotas
+from hashell.stack.wire.ipc.places import fallback_ipc_dir, offered_kind
+from hashell.stack.wire.ipc.sendqueue import DeferredMessage
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.frame import Format, text_of
 from hashell.stack.wire.pacemaker.multipart import Reassembler, split
-from hashell.stack.wire.pacemaker.users import cluster_guests, cluster_ids, groups_of, user_name
+from hashell.stack.wire.pacemaker.users import cluster_ids, create_user_quotas, groups_of, user_name
 
 # Request bytes charged as one second of a user's time quota, on top of the local CPU time, because every node must
 # apply a change.
@@ -39,7 +45,7 @@ _BYTES_A_SECOND = 4 * 1024 * 1024
 # The user, besides root, who is exempt from ACLs.
 CLUSTER_USER = "hacluster"
 # The maximum number of one client's requests queued behind ACL checks.
-_HELD = 500
+_MAX_HELD_REQUESTS = 500
 
 log = logging.getLogger(__name__)
 
@@ -102,7 +108,7 @@ class Client:
         self.data: object = None
         self._server = server
         self._connection = connection
-        self._limits = FROM_OURS if self.privileged else FROM_GUESTS
+        self._limits = PRIVILEGED_XML_LIMITS if self.privileged else UNPRIVILEGED_XML_LIMITS
         self._requests = _RequestBuffer(connection, self._limits)
         self._format = Format.LEGACY  #: that of the client's latest request
         self._proxied = False
@@ -170,7 +176,7 @@ class Client:
         for part in self._encode(self._server.next_event_id(), flags, element):
             self._connection.event(part)
 
-    def _encode(self, ident: int, flags: int, element: etree._Element | str) -> Sequence[bytes | Unmade]:
+    def _encode(self, ident: int, flags: int, element: etree._Element | str) -> Sequence[bytes | DeferredMessage]:
         if self._format is Format.MULTIPART:
             return split(ident, flags, text_of(element))
         return [self._server.frame(ident, flags, text_of(element))]
@@ -193,7 +199,7 @@ class PacemakerServer:
         on_request: Callable[[Client, Request], Awaitable[None] | None],
         on_close: Callable[[Client], None] | None = None,
         on_connect: Callable[[Client], None] | None = None,
-        guests: Guests | None = None,
+        guests: UserQuotas | None = None,
         on_refused: Callable[[Client, Request, Verdict], None] | None = None,
         gate: Gate | None = None,
     ) -> None:
@@ -204,10 +210,10 @@ class PacemakerServer:
         self._on_request = on_request
         self._on_close = on_close
         self._on_connect = on_connect
-        self._on_refused = on_refused or _refuse_bluntly
+        self._on_refused = on_refused or _refuse_with_ack
         self._gate = gate
         self._events = itertools.count(1)
-        self._long: pcmkframe.LongText | None = None  # the current large payload, shared by its recipients
+        self._long: pcmkframe.SharedPayload | None = None  # the current large payload, shared by its recipients
         self._tasks: set[asyncio.Task[None]] = set()
         group = cluster_ids(settings)[1]
         self._ipc = IpcServer(
@@ -219,9 +225,9 @@ class PacemakerServer:
             max_message=pcmkframe.DEFAULT_BUFFER,
             kind=offered_kind(settings),
             share_gid=-1 if group is None else group,
-            guests=guests or cluster_guests(settings),
+            guests=guests or create_user_quotas(settings),
             held=settings.listeners.get(service, -1),
-            own_place=str(own_place(settings)),
+            own_place=str(fallback_ipc_dir(settings)),
         )
 
     async def start(self) -> None:
@@ -234,14 +240,14 @@ class PacemakerServer:
     def next_event_id(self) -> int:
         return next(self._events)
 
-    def frame(self, ident: int, flags: int, text: bytes) -> bytes | Unmade:
+    def frame(self, ident: int, flags: int, text: bytes) -> bytes | DeferredMessage:
         """Encode a message. A long one is compressed in a thread, once for all recipients of a broadcast."""
         if len(text) < pcmkframe.DEFAULT_BUFFER // 2:
             return pcmkframe.encode(ident, flags, text)
         if self._long is None or self._long.text != text:
-            self._long = pcmkframe.LongText(text)
+            self._long = pcmkframe.SharedPayload(text)
             asyncio.get_running_loop().call_soon(self._forget)
-        return Unmade(functools.partial(self._long.frame, ident, flags))
+        return DeferredMessage(functools.partial(self._long.frame, ident, flags))
 
     def _forget(self) -> None:
         self._long = None
@@ -290,45 +296,49 @@ class PacemakerServer:
         if frame.flags & pcmkframe.PROXIED:
             client._proxied = True
         try:
-            request = Request(frame.ident, frame.flags, parse_foreign(frame.text, client._limits))
-        except (ForeignTextError, etree.XMLSyntaxError) as error:
+            request = Request(frame.ident, frame.flags, parse_untrusted(frame.text, client._limits))
+        except (UntrustedXmlError, etree.XMLSyntaxError) as error:
             self._refuse(client, frame.ident, frame.flags, str(error))
             return
         if not client.privileged:
             request.element.set(SENDER, client.user)
-        if is_refused(self._settings, request.element) or is_guest_refused(self._settings, client.user):
+        if is_refused(self._settings, request.element) or is_user_refused(self._settings, client.user):
             self._refuse(client, frame.ident, frame.flags, "this request or user has crashed the daemon before")
             return
         # The CIB manager checks the nesting depth itself and reports its own error.
-        if not self.service.startswith("cib_") and too_deep(request.element, MESSAGE_LEVELS):
+        if not self.service.startswith("cib_") and is_too_deep(request.element, MESSAGE_LEVELS):
             self._refuse(client, frame.ident, frame.flags, f"it has more than {MESSAGE_LEVELS} levels")
             return
         client._answered = None
-        client.account.worked(len(frame.text) / _BYTES_A_SECOND, asyncio.get_running_loop().time())
+        client.account.charge_time(len(frame.text) / _BYTES_A_SECOND, asyncio.get_running_loop().time())
         verdict = Verdict.GRANTED
         if self._gate is not None:
             verdict = self._gate.judge(request.element, privileged=client.privileged)
         if verdict is not Verdict.ASK and not client._held:
             self._carry_out(client, request, verdict)
-        elif len(client._held) < _HELD:
-            task = self._start(self._after(list(client._held[-1:]), client, request, verdict), client, request)
+        elif len(client._held) < _MAX_HELD_REQUESTS:
+            task = self._start(
+                self._handle_in_order(list(client._held[-1:]), client, request, verdict), client, request
+            )
             client._held.append(task)
             client.keep()
             client.account.begin()  # an ACL check reads the whole CIB: one at a time per unprivileged user
-            task.add_done_callback(functools.partial(self._judged, client, asyncio.get_running_loop().time()))
+            task.add_done_callback(
+                functools.partial(self._finish_held_request, client, asyncio.get_running_loop().time())
+            )
         else:
             log.warning("%r: too many requests at once; disconnected", client)
             client.close()
 
     @staticmethod
-    def _judged(client: Client, began: float, task: asyncio.Task[None]) -> None:
+    def _finish_held_request(client: Client, began: float, task: asyncio.Task[None]) -> None:
         client._held.remove(task)
         now = asyncio.get_running_loop().time()
         client.account.end()
-        client.account.worked(now - began, now)
+        client.account.charge_time(now - began, now)
         client.let_go()
 
-    async def _after(
+    async def _handle_in_order(
         self, before: list[asyncio.Task[None]], client: Client, request: Request, verdict: Verdict
     ) -> None:
         """Run the ACL check if needed, wait for the client's earlier requests, then handle or refuse this one."""
@@ -368,7 +378,7 @@ class PacemakerServer:
         client.ack(Request(ident, flags, etree.Element("unreadable")), ExitCode.PROTOCOL, tag=tag)
 
 
-def _refuse_bluntly(client: Client, request: Request, verdict: Verdict) -> None:
+def _refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
     """Refuse a request with an error ack. Like the envelope-based services, ignore one without a task."""
     if request.element.get("crm_task"):
         client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)

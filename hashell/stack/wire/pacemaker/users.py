@@ -9,7 +9,7 @@ import pwd
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.ipc.guests import Guests
+from hashell.stack.wire.ipc.guests import UserQuotas
 
 
 def user_name(uid: int) -> str:
@@ -31,10 +31,10 @@ def cluster_ids(settings: NodeSettings) -> tuple[int | None, int | None]:
     return user, group
 
 
-def cluster_guests(settings: NodeSettings) -> Guests:
+def create_user_quotas(settings: NodeSettings) -> UserQuotas:
     """Create a daemon's per-user quotas, in which root, the cluster user and its own user are privileged."""
     user = cluster_ids(settings)[0]
-    return Guests((0, os.getuid()) if user is None else (0, os.getuid(), user))
+    return UserQuotas((0, os.getuid()) if user is None else (0, os.getuid(), user))
 
 
 def groups_of(who: Credentials) -> list[int]:

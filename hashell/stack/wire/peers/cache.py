@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hashell.stack.wire.peers.lives import Lives
+from hashell.stack.wire.peers.lives import RejoinTracker
 
 MEMBER = "member"
 LOST = "lost"
@@ -69,7 +69,7 @@ class PeerCache:
         self._peers: dict[int, Peer] = {}
         self._listed = {**(listed or {}), local_nodeid: local_name}
         self._names: dict[int, str] = dict(self._listed)
-        self._lives = Lives()
+        self._lives = RejoinTracker()
         self.get(local_nodeid)
 
     def __len__(self) -> int:
@@ -107,7 +107,7 @@ class PeerCache:
 
     # -- learning -----------------------------------------------------------------------------------------
 
-    def list_names(self, listed: Mapping[int, str]) -> list[Peer]:
+    def apply_nodelist(self, listed: Mapping[int, str]) -> list[Peer]:
         """Apply a new nodelist and return the peers that it renames.
 
         An unlisted node keeps its name unless the list gives it to another id, as when a node was removed and added
@@ -199,7 +199,7 @@ class PeerCache:
         """Discard the recorded departure times after a stall of this process, because queued events may be old."""
         self._lives.forget()
 
-    def quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:
+    def apply_quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:
         """Apply the quorum service's member list, and return the peers whose state changed, sorted by node id.
 
         An empty first list is ignored.

@@ -13,8 +13,8 @@ from collections.abc import Awaitable, Callable
 
 from lxml import etree
 
-from hashell.model.foreigntext import FROM_OURS, ForeignTextError, parse_foreign
-from hashell.model.readable import MESSAGE_LEVELS, too_deep
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
+from hashell.model.readable import MESSAGE_LEVELS, is_too_deep
 from hashell.model.xmltext import compact
 from hashell.settings import NodeSettings
 from hashell.stack.faults import internal_error, is_refused
@@ -24,10 +24,10 @@ from hashell.stack.wire.corosync.layout import CodecError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.peers import frame as cpgframe
 from hashell.stack.wire.peers.cache import Peer, PeerCache
-from hashell.stack.wire.peers.nodelist import Listed, NodeList
+from hashell.stack.wire.peers.nodelist import ConfiguredNodes, NodeList
 
 _RETRY_SECONDS = 0.5
-_CALM_RETRIES = 10
+_RETRIES_PER_WARNING = 10
 _BEAT_SECONDS = 1.0
 _PAUSE_SECONDS = 3.0
 
@@ -113,9 +113,9 @@ class ClusterLink:
         Returns False if `unless` is set first. Raises HashellError if the nodelist is invalid.
         """
         if unless is None:
-            await self._connect_patiently()
+            await self._connect_with_retries()
             return True
-        connecting = asyncio.ensure_future(self._connect_patiently())
+        connecting = asyncio.ensure_future(self._connect_with_retries())
         stopping = asyncio.ensure_future(unless.wait())
         await asyncio.wait([connecting, stopping], return_when=asyncio.FIRST_COMPLETED)
         stopping.cancel()
@@ -127,7 +127,7 @@ class ClusterLink:
         await connecting
         return True
 
-    async def _connect_patiently(self) -> None:
+    async def _connect_with_retries(self) -> None:
         for attempt in itertools.count():
             try:
                 await self._connect_once()
@@ -136,12 +136,12 @@ class ClusterLink:
                 await self._disconnect()
                 if attempt == 0:
                     log.info("waiting for the membership daemon: %s", error)
-                elif attempt % _CALM_RETRIES == 0:
+                elif attempt % _RETRIES_PER_WARNING == 0:
                     log.warning("still waiting for the membership daemon: %s", error)
             await asyncio.sleep(_RETRY_SECONDS)
 
     async def _connect_once(self) -> None:
-        self._list = NodeList(self._settings, self._listed)
+        self._list = NodeList(self._settings, self._apply_nodelist)
         listed, self.cluster_name = await self._list.connect()
         self.nodes, self._voters = listed.names, listed.voters
         link = CpgClient(self._settings, on_deliver=self._deliver, on_confchg=self._confchg, on_lost=self._lost)
@@ -231,18 +231,18 @@ class ClusterLink:
             return
         try:
             message = cpgframe.decode(data, nodeid, self.nodeid, self.name)
-            element = parse_foreign(message.text, FROM_OURS)
+            element = parse_untrusted(message.text, PRIVILEGED_XML_LIMITS)
         except cpgframe.Dropped as reason:
             if not reason.silent:
                 log.warning("dropped a message of node %d: %s", nodeid, reason)
             return
-        except (ForeignTextError, etree.XMLSyntaxError) as error:
+        except (UntrustedXmlError, etree.XMLSyntaxError) as error:
             log.warning("dropped a message of node %d with invalid XML: %s", nodeid, error)
             return
         if is_refused(self._settings, element):
             log.warning("refused a message of node %d that crashed this daemon before: %s", nodeid, element.tag)
             return
-        if too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
+        if is_too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
             log.warning("dropped a message of node %d with more than %d levels", nodeid, MESSAGE_LEVELS)
             return
         sender = self.peers.get(nodeid)
@@ -284,13 +284,13 @@ class ClusterLink:
             log.error("node %s is not in the group %s any more", self.name, self.group)
             self._lost()
 
-    def _listed(self, listed: Listed) -> None:
+    def _apply_nodelist(self, listed: ConfiguredNodes) -> None:
         """Apply a changed nodelist, and notify the daemon if any node or name changed."""
         if not self._up:
             return
         self._voters = listed.voters
         before, self.nodes = self.nodes, {**listed.names, self.nodeid: self.name}
-        if self.peers.list_names(self.names) or self.nodes != before:
+        if self.peers.apply_nodelist(self.names) or self.nodes != before:
             self._on_peers(self.peers.online(), [], [])
 
     def _quorum_changed(self, event: quorum.Notification) -> None:
@@ -299,6 +299,6 @@ class ClusterLink:
         self.quorate, self.ring_id = bool(event.quorate), event.ring_seq
         members = [nodeid for nodeid in event.nodes if nodeid not in self._voters]
         if self._peers_follow_quorum:
-            self.peers.quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
+            self.peers.apply_quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
         if self._on_quorum:
             self._on_quorum(self.quorate, event.ring_seq, members)

@@ -10,7 +10,7 @@ from __future__ import annotations
 _SHORT_SECONDS = 5.0
 
 
-class Lives:
+class RejoinTracker:
     """Remembers which process of a node has left a group, and when."""
 
     def __init__(self) -> None:

@@ -36,7 +36,7 @@ class DuplicateNodeName(Diagnostic):
 
 
 @dataclass(frozen=True)
-class Listed:
+class ConfiguredNodes:
     """The configured nodes: those that run resources, and the voters, which run only the membership daemon."""
 
     names: dict[int, str]  #: by node id, '' where the list has only an address
@@ -46,14 +46,14 @@ class Listed:
 class NodeList:
     """Tracks the nodelist in cmap, and calls `on_change(listed)` after each change."""
 
-    def __init__(self, settings: NodeSettings, on_change: Callable[[Listed], None]) -> None:
-        self._cmap = CmapClient(settings, on_event=self._notified)
+    def __init__(self, settings: NodeSettings, on_change: Callable[[ConfiguredNodes], None]) -> None:
+        self._cmap = CmapClient(settings, on_event=self._schedule_reload)
         self._on_change = on_change
         self._tasks = BackgroundTasks()
         self._stale = False  #: a key was changed after the last reading began
         self._reading = False
 
-    async def connect(self) -> tuple[Listed, str]:
+    async def connect(self) -> tuple[ConfiguredNodes, str]:
         """Start tracking the nodelist, and return its nodes and the cluster name.
 
         Raises HashellError, IpcError or CorosyncError.
@@ -73,7 +73,7 @@ class NodeList:
         await self._tasks.cancel()
         await self._cmap.close()
 
-    def _notified(self, _key: cmap.Notify) -> None:
+    def _schedule_reload(self, _key: cmap.Notify) -> None:
         """Schedule a reload of the nodelist, coalescing the notifications for all keys of one change."""
         self._stale = True
         if not self._reading:
@@ -81,7 +81,7 @@ class NodeList:
             self._tasks.start(self._read())
 
     async def _read(self) -> None:
-        listed = Listed({})
+        listed = ConfiguredNodes({})
         try:
             while self._stale:
                 self._stale = False
@@ -94,7 +94,7 @@ class NodeList:
         self._on_change(listed)
 
 
-async def read_nodes(cmap: CmapClient) -> Listed:
+async def read_nodes(cmap: CmapClient) -> ConfiguredNodes:
     """Read the nodelist from cmap (docs/reference/ipc.md 1.5). Raises HashellError for a duplicate name."""
     names: dict[int, str] = {}
     voters: set[int] = set()
@@ -114,7 +114,7 @@ async def read_nodes(cmap: CmapClient) -> Listed:
             if name and taken.lower() == name.lower():
                 raise HashellError(DuplicateNodeName(name=name, first=other, second=nodeid))
         names[nodeid] = name
-    return Listed(names, frozenset(voters))
+    return ConfiguredNodes(names, frozenset(voters))
 
 
 def _is_address(text: str) -> bool:

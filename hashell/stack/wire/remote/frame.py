@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import struct
 
-from hashell.model.foreigntext import FROM_OURS, TextLimits
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits
 from hashell.stack.wire.pacemaker.frame import unpack
 
 MAGIC = 0xBADADBBD
@@ -34,12 +34,12 @@ def encode(number: int, text: bytes) -> tuple[bytes, bytes]:
 class MessageReader:
     """Reassembles Pacemaker Remote messages from a byte stream."""
 
-    def __init__(self, limits: TextLimits = FROM_OURS) -> None:
+    def __init__(self, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> None:
         self._limits = limits
         self._received = bytearray()
 
     @property
-    def halfway(self) -> bool:
+    def has_partial_message(self) -> bool:
         """Whether a partial message is buffered."""
         return bool(self._received)
 

@@ -104,7 +104,7 @@ def _load_library(name: str) -> Any:
     return SimpleNamespace(**functions, allocate=c.CFUNCTYPE(c.c_void_p, c.c_size_t)(allocate))
 
 
-def _words(library: Any, code: int) -> str:
+def _error_text(library: Any, code: int) -> str:
     return str(library.strerror(code).decode().rstrip("."))
 
 
@@ -160,11 +160,11 @@ class Tls:
             ("PCMK_crl_file", files.revoked, library.certificate_set_x509_crl_file),
         ):
             if path and (code := load(self.handle, path.encode(), _PEM)) <= 0:
-                reason = _words(library, code) if code else "there is no certificate in it"
+                reason = _error_text(library, code) if code else "there is no certificate in it"
                 raise HashellError(CertificateUnusable(path=path, setting=setting, reason=reason))
         code = library.certificate_set_x509_key_file(self.handle, files.own.encode(), files.key.encode(), _PEM)
         if code < 0:
-            reason = _words(library, code)
+            reason = _error_text(library, code)
             raise HashellError(CertificateUnusable(path=files.own, setting="PCMK_cert_file", reason=reason))
 
 
@@ -242,7 +242,7 @@ class TlsSession:
             name = self._library.alert_get_name(self._library.alert_get(self._session))
             raise TlsError(f"the peer sent a TLS alert: {name.decode() if name else 'unknown'}")
         if code < 0:
-            raise TlsError(_words(self._library, code))
+            raise TlsError(_error_text(self._library, code))
         return code
 
     def _push(self, _transport: int, data: int, length: int) -> int:

@@ -15,7 +15,7 @@ PROXY = "lrmd_ipc_proxy"
 _KIND, _NUMBER = "lrmd_remote_msg_type", "lrmd_remote_msg_id"
 
 
-def marked(element: etree._Element, kind: str, number: int = 0) -> etree._Element:
+def with_remote_header(element: etree._Element, kind: str, number: int = 0) -> etree._Element:
     """Return a copy with the remote message type and id set. A reply has its request's id, a notification 0."""
     found = copy(element)
     found.set(_NUMBER, str(number))

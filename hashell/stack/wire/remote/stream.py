@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.foreigntext import FROM_OURS, ForeignTextError, parse_foreign
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
 from hashell.stack.wire.pacemaker.frame import text_of
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.frame import MessageReader, RemoteFrameError, encode
@@ -22,7 +22,7 @@ from hashell.stack.wire.remote.gnutls import Tls, TlsError, TlsSession
 
 PORT = 3121
 # The errors of a failed connection attempt, including an invalid host name or port.
-UNREACHED = (OSError, ValueError, OverflowError)
+CONNECT_ERRORS = (OSError, ValueError, OverflowError)
 _HANDSHAKE_SECONDS = 10.0
 _HALF_MESSAGE_SECONDS = 60.0  #: without another byte
 _PARTING_SECONDS = 5.0
@@ -110,7 +110,7 @@ class RemoteStream(asyncio.Protocol):
             async with asyncio.timeout(timeout):
                 await asyncio.get_running_loop().create_connection(lambda: stream, host, port)
                 await decided.wait()
-        except UNREACHED as error:  # a timeout is an OSError, too
+        except CONNECT_ERRORS as error:  # a timeout is an OSError, too
             stream.close()
             reason = getattr(error, "strerror", None) or str(error) or f"timed out after {timeout:g} s"
             raise HashellError(RemoteUnreachable(host=host, port=port, reason=reason)) from None
@@ -160,19 +160,19 @@ class RemoteStream(asyncio.Protocol):
         self.peer = str((transport.get_extra_info("peername") or ["unknown peer"])[0]).removeprefix("::ffff:")
         self._session = TlsSession(self._tls)
         self._wait(_HANDSHAKE_SECONDS, f"the TLS handshake did not finish within {_HANDSHAKE_SECONDS:g} s")
-        self._go_on()
+        self._process_input()
 
     def data_received(self, data: bytes) -> None:
         if self._session is not None:
             self._session.feed(data)
-            self._go_on()
+            self._process_input()
 
     def connection_lost(self, error: Exception | None) -> None:
         self._fail(getattr(error, "strerror", None) or "the other end closed the connection")
 
     # -- receiving -------------------------------------------------------------------------------------------
 
-    def _go_on(self) -> None:
+    def _process_input(self) -> None:
         try:
             if self.open or self._shake_hands():
                 self._read()
@@ -199,15 +199,15 @@ class RemoteStream(asyncio.Protocol):
             for text in self._reader.feed(data):
                 self._deliver(text)
         self._stop_waiting()
-        if self._reader.halfway and self._session is not None:
+        if self._reader.has_partial_message and self._session is not None:
             self._wait(_HALF_MESSAGE_SECONDS, "the other end stopped in the middle of a message")
 
     def _deliver(self, text: bytes) -> None:
         if not self.open:
             return  # closed while handling an earlier message
         try:
-            element = parse_foreign(text, FROM_OURS)
-        except (ForeignTextError, etree.XMLSyntaxError) as error:
+            element = parse_untrusted(text, PRIVILEGED_XML_LIMITS)
+        except (UntrustedXmlError, etree.XMLSyntaxError) as error:
             log.warning("unreadable message from %s: %s", self.peer, error)
             return
         self.on_message(element)
@@ -245,7 +245,7 @@ class RemoteStream(asyncio.Protocol):
             self._transport = None
 
 
-def serve_with(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Callable[[], RemoteStream]:
+def make_server_factory(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Callable[[], RemoteStream]:
     """Return a protocol factory for `loop.create_server` that passes each authenticated stream to `accept`.
 
     Any host can connect, so pending handshakes are limited to prevent file descriptor exhaustion. The oldest is dropped

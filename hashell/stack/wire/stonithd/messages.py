@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.commandcodes import ExitCode
 from hashell.model.values import integer_of
-from hashell.model.xmltext import representable
+from hashell.model.xmltext import replace_invalid_xml
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TYPE = "stonith-ng"
@@ -83,7 +83,7 @@ def set_outcome(element: etree._Element, outcome: Outcome) -> None:
     element.set("op-status", str(int(outcome.status)))
     element.set("rc-code", str(outcome.rc))
     if outcome.reason:
-        element.set("exit-reason", representable(outcome.reason))
+        element.set("exit-reason", replace_invalid_xml(outcome.reason))
 
 
 def read_outcome(element: etree._Element) -> Outcome:
@@ -136,7 +136,7 @@ def execution_reply(request: etree._Element, device: str, outcome: Outcome, outp
     copy_attributes(request, element, ("st_callid", "st_callopt"))
     set_outcome(element, outcome)
     if output:
-        element.set("st_output", representable(output))
+        element.set("st_output", replace_invalid_xml(output))
     element.set("st_rc", str(outcome.legacy))
     return element
 
@@ -171,7 +171,7 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
     element.set("st_remote_op", op.id)
     element.set("st_origin", op.origin)
     element.set("st_clientid", op.client_id)
-    element.set("st_clientname", representable(op.client_name))
+    element.set("st_clientname", replace_invalid_xml(op.client_name))
     if result and op.outcome is not None:
         set_outcome(element, op.outcome)
         element.set("st_rc", str(op.outcome.legacy))
@@ -203,7 +203,7 @@ def history_entry(op: FenceOp, *, with_id: bool) -> etree._Element:
     element.set("st_origin", op.origin)
     if op.delegate:
         element.set("st_delegate", op.delegate)
-    element.set("st_clientname", representable(op.client_name))
+    element.set("st_clientname", replace_invalid_xml(op.client_name))
     element.set("st_date", str(int(op.completed)))
     element.set("st_date_nsec", str(int((op.completed % 1) * 1_000_000_000)))
     element.set("st_state", str(int(op.state)))

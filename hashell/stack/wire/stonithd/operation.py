@@ -62,12 +62,12 @@ SUCCESS = Outcome(ExecStatus.DONE, 0)
 NO_DEVICE = Outcome(ExecStatus.NO_FENCE_DEVICE, 1)
 
 
-def abandoned(owner: str) -> Outcome:
+def owner_lost_outcome(owner: str) -> Outcome:
     """Return the failure assumed when an operation's owner leaves. The local node may be the one that was cut off."""
     return Outcome(ExecStatus.ERROR, 1, owner + _LEFT)
 
 
-def not_off(target: str) -> Outcome:
+def target_alive_outcome(target: str) -> Outcome:
     """Return the rejection of a manual confirmation for a live node, whose resources would otherwise run twice."""
     reason = f"{target} is still communicating with the cluster: power it off first, or fence it"
     return Outcome(ExecStatus.INVALID, ExitCode.UNSAFE, reason)
@@ -95,7 +95,9 @@ class FenceOp:
     rejoins: int = 0  #: how often a new fencer of the target has joined since
 
     @staticmethod
-    def asked_for(request: etree._Element, ident: str, target: str, action: str, origin: str, wall: float) -> FenceOp:
+    def from_request(
+        request: etree._Element, ident: str, target: str, action: str, origin: str, wall: float
+    ) -> FenceOp:
         """Create an operation on behalf of the client named in a request or peer message."""
         client = request.get("st_clientid") or "", request.get("st_clientname") or ""
         return FenceOp(ident, target, action, origin, *client, created=wall)
@@ -105,7 +107,7 @@ class FenceOp:
         return self.state in (State.QUERY, State.EXECUTING, State.DUPLICATE)
 
     @property
-    def outlived(self) -> bool:
+    def target_may_have_restarted(self) -> bool:
         """Whether the target may have restarted since the request, even if the membership does not show it."""
         return self.outvoted or self.rejoins > 0
 

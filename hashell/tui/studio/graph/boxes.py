@@ -74,7 +74,7 @@ def boxes_of(configuration: Element, links: Iterable[Link], notes: Iterable[Note
     others = dict.fromkeys([name for link in linked for name in (link.first, link.then)] + list(said))
     for name in others:
         if name not in known:
-            found.append(_stranger(configuration, name, said, promoted))
+            found.append(_non_resource_box(configuration, name, said, promoted))
     return found
 
 
@@ -82,11 +82,11 @@ def _box(element: Element, said: dict[str, list[Note]], promoted: set[str]) -> B
     name = element.get("id") or ""
     box = Box(name, "" if element.tag == "primitive" else keyword_of(element))
     box.ports[name] = 0
-    _describe(box, name, said, promoted, "")
+    _add_constraint_lines(box, name, said, promoted, "")
     for depth, member in _members(element):
         inner = member.get("id") or ""
         box.add(Line("  " * depth + inner, inner), inner)
-        _describe(box, inner, said, promoted, "  " * (depth + 1))
+        _add_constraint_lines(box, inner, said, promoted, "  " * (depth + 1))
     return box
 
 
@@ -98,7 +98,7 @@ def _members(element: Element, depth: int = 0) -> Iterator[tuple[int, Element]]:
                 yield from _members(child, depth + 1)
 
 
-def _describe(box: Box, name: str, said: dict[str, list[Note]], promoted: set[str], indent: str) -> None:
+def _add_constraint_lines(box: Box, name: str, said: dict[str, list[Note]], promoted: set[str], indent: str) -> None:
     """Add a resource's own constraints to its box, and a port for constraints on its promoted role."""
     if name in promoted:
         box.add(Line(f"{indent}▲ {PROMOTED}", name, style="mark"), port_of(name, True))
@@ -107,11 +107,11 @@ def _describe(box: Box, name: str, said: dict[str, list[Note]], promoted: set[st
         box.add(Line(f"{indent}{_SIGNS.get(note.relation, '·')} {note.where}", note.id, True, style))
 
 
-def _stranger(configuration: Element, name: str, said: dict[str, list[Note]], promoted: set[str]) -> Box:
+def _non_resource_box(configuration: Element, name: str, said: dict[str, list[Note]], promoted: set[str]) -> Box:
     """Return the box for a tag, a template, a resource pattern or a dangling reference."""
     kinds = {"tags/tag": "tag", "resources/template": "template"}
     there = (kind for path, kind in kinds.items() for e in configuration.iterfind(path) if e.get("id") == name)
     box = Box(name, "pattern" if name.startswith("/") else next(there, "missing"))
     box.ports[name] = 0
-    _describe(box, name, said, promoted, "")
+    _add_constraint_lines(box, name, said, promoted, "")
     return box

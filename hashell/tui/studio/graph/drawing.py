@@ -10,7 +10,7 @@ from rich.cells import cell_len
 from hashell.grammar.sentences.links import Link, links_in
 from hashell.lightclass import dataclass, field
 from hashell.tui.studio.graph.boxes import Box, boxes_of
-from hashell.tui.studio.graph.layers import End, Part, Wire, parts_of, wires_of
+from hashell.tui.studio.graph.layers import Component, Edge, End, build_edges, find_components
 
 _LEFT, _RIGHT, _UP, _DOWN = 1, 2, 4, 8
 # Box-drawing characters, indexed by the bit mask of connected sides.
@@ -27,7 +27,7 @@ Row = tuple[int, int]  # a box's id() and a row number
 
 
 @dataclass(frozen=True, eq=False)
-class Spot:
+class GraphItem:
     """A selectable resource or constraint in a box, located by its first character."""
 
     x: int
@@ -38,12 +38,12 @@ class Spot:
 
 
 @dataclass(eq=False)
-class Track:
+class DrawnEdge:
     """A drawn edge between two items, which represents one or more constraints."""
 
     links: list[Link]
-    left: Spot
-    right: Spot
+    left: GraphItem
+    right: GraphItem
     cells: dict[Cell, int] = field(default_factory=dict)  # bit mask of connected sides per cell
 
     def walk(self, corners: Sequence[Cell]) -> None:
@@ -71,8 +71,8 @@ class Drawing:
     height: int = 0
     texts: dict[int, list[tuple[int, str, str]]] = field(default_factory=dict)
     joints: dict[Cell, str] = field(default_factory=dict)
-    spots: list[Spot] = field(default_factory=list)
-    tracks: list[Track] = field(default_factory=list)
+    spots: list[GraphItem] = field(default_factory=list)
+    tracks: list[DrawnEdge] = field(default_factory=list)
 
     def write(self, x: int, y: int, text: str, style: str = "") -> None:
         self.texts.setdefault(y, []).append((x, text, style))
@@ -83,11 +83,11 @@ def draw(configuration: etree._Element, width: int) -> Drawing:
     """Render a configuration's constraint graph, packing unconnected components side by side within `width`."""
     links, notes = links_in(configuration)
     boxes = boxes_of(configuration, links, notes)
-    parts, alone = parts_of(boxes, wires_of(boxes, links))
-    ways = [_spread(part) for part in parts]
+    parts, alone = find_components(boxes, build_edges(boxes, links))
+    ways = [_assign_columns(part) for part in parts]
     _pack([*([box for layer in part.layers for box in layer] for part in parts), *([box] for box in alone)], width)
     drawing = Drawing()
-    spots: dict[Row, Spot] = {}
+    spots: dict[Row, GraphItem] = {}
     for box in (*(box for part in parts for layer in part.layers for box in layer), *alone):
         if not box.bare:
             spots |= _draw_box(drawing, box)
@@ -103,7 +103,7 @@ def draw(configuration: etree._Element, width: int) -> Drawing:
 Channels = dict[Row, int]
 
 
-def _spread(part: Part) -> Channels:
+def _assign_columns(part: Component) -> Channels:
     """Assign columns to a component's layers, and return the vertical edge channels between them."""
     channels: Channels = {}
     x = 0
@@ -150,31 +150,31 @@ def _pack(parts: Iterable[Sequence[Box]], width: int) -> None:
 # -- rendering -----------------------------------------------------------------------------------------------------
 
 
-def _draw_box(drawing: Drawing, box: Box) -> dict[Row, Spot]:
+def _draw_box(drawing: Drawing, box: Box) -> dict[Row, GraphItem]:
     """Draw a box and return its selectable items by row."""
     inner = box.width - 2
     rest = inner - cell_len(box.title) - 2
     drawing.write(box.x, box.y, "╭ ", "dim")
     drawing.write(box.x + 2, box.y, box.name, "head")
     drawing.write(box.x + 2 + cell_len(box.name), box.y, f"{box.title[len(box.name) :]} {'─' * rest}╮", "dim")
-    found = {(id(box), 0): Spot(box.x + 2, box.y, cell_len(box.name), box.name)}
+    found = {(id(box), 0): GraphItem(box.x + 2, box.y, cell_len(box.name), box.name)}
     for row, line in enumerate(box.lines, start=1):
         drawing.write(box.x, box.y + row, "│ ", "dim")
         drawing.write(box.x + 2, box.y + row, line.text, line.style)
         drawing.write(box.x + box.width - 1, box.y + row, "│", "dim")
-        found[id(box), row] = Spot(box.x + 2, box.y + row, cell_len(line.text), line.subject, line.is_rule)
+        found[id(box), row] = GraphItem(box.x + 2, box.y + row, cell_len(line.text), line.subject, line.is_rule)
     drawing.write(box.x, box.y + box.height - 1, f"╰{'─' * inner}╯", "dim")
     drawing.spots += found.values()
     return found
 
 
-def _draw_wires(drawing: Drawing, part: Part, channels: Channels, spots: dict[Row, Spot]) -> None:
+def _draw_wires(drawing: Drawing, part: Component, channels: Channels, spots: dict[Row, GraphItem]) -> None:
     shift = min(box.x for box in part.layers[0])
     joined: dict[Cell, int] = {}
     signs: dict[End, dict[str, None]] = {}
     for wire in part.wires:
         left_spot, right_spot = (spots[id(end.box), end.row] for end in (wire.left, wire.right))
-        track = Track(wire.links, left_spot, right_spot)
+        track = DrawnEdge(wire.links, left_spot, right_spot)
         for left, right in wire.steps:
             begin = left.box.x + (0 if left.box.bare else left.box.width)
             end = right.box.x - 1
@@ -194,5 +194,5 @@ def _draw_wires(drawing: Drawing, part: Part, channels: Channels, spots: dict[Ro
             drawing.write(arrival.box.x - place, arrival.y, text, style)
 
 
-def _signs(wire: Wire) -> list[str]:
+def _signs(wire: Edge) -> list[str]:
     return ["back" if link.relation == "after" and wire.flipped else link.relation for link in wire.links]

@@ -22,7 +22,7 @@ class End(NamedTuple):
 
 
 @dataclass(eq=False)
-class Wire:
+class Edge:
     """An edge for all constraints between two endpoints. `flipped` means it was reversed to break a cycle.
 
     `way` holds its placeholder boxes in the layers that it crosses.
@@ -45,26 +45,26 @@ class Wire:
 
 
 @dataclass(eq=False)
-class Part:
+class Component:
     """A connected component of the graph, in layers from left to right."""
 
     layers: list[list[Box]]
-    wires: list[Wire]
+    wires: list[Edge]
 
 
-def wires_of(boxes: Sequence[Box], links: Sequence[Link]) -> list[Wire]:
+def build_edges(boxes: Sequence[Box], links: Sequence[Link]) -> list[Edge]:
     """Return one edge per pair of linked endpoints, ignoring links within a box."""
     ends = {port: End(box, row) for box in boxes for port, row in box.ports.items()}
-    found: dict[tuple[End, End], Wire] = {}
+    found: dict[tuple[End, End], Edge] = {}
     for link in links:
         left = ends.get(port_of(link.first, link.promoted)) or ends[link.first]
         right = ends[link.then]
         if left.box is not right.box:
-            found.setdefault((left, right), Wire(left, right, [])).links.append(link)
+            found.setdefault((left, right), Edge(left, right, [])).links.append(link)
     return list(found.values())
 
 
-def parts_of(boxes: Sequence[Box], wires: Sequence[Wire]) -> tuple[list[Part], list[Box]]:
+def find_components(boxes: Sequence[Box], wires: Sequence[Edge]) -> tuple[list[Component], list[Box]]:
     """Return the graph's connected components and its isolated boxes."""
     home = {id(box): [box] for box in boxes}
     for wire in wires:
@@ -78,11 +78,11 @@ def parts_of(boxes: Sequence[Box], wires: Sequence[Wire]) -> tuple[list[Part], l
     for group in groups:
         if len(group) > 1:
             inside = {id(box) for box in group}
-            parts.append(_part(group, [wire for wire in wires if id(wire.left.box) in inside]))
+            parts.append(_lay_out_component(group, [wire for wire in wires if id(wire.left.box) in inside]))
     return parts, [group[0] for group in groups if len(group) == 1]
 
 
-def _part(boxes: Sequence[Box], wires: list[Wire]) -> Part:
+def _lay_out_component(boxes: Sequence[Box], wires: list[Edge]) -> Component:
     depths = _depths(boxes, wires)
     layers: list[list[Box]] = [[] for _ in range(max(depths.values()) + 1)]
     for box in boxes:
@@ -91,12 +91,12 @@ def _part(boxes: Sequence[Box], wires: list[Wire]) -> Part:
         for depth in range(depths[id(wire.left.box)] + 1, depths[id(wire.right.box)]):
             wire.way.append(Box("", bare=True))
             layers[depth].append(wire.way[-1])
-    part = Part(layers, wires)
-    _settle(part)
+    part = Component(layers, wires)
+    _assign_rows(part)
     return part
 
 
-def _depths(boxes: Sequence[Box], wires: Sequence[Wire]) -> dict[int, int]:
+def _depths(boxes: Sequence[Box], wires: Sequence[Edge]) -> dict[int, int]:
     """Return each box's layer number, reversing edges to break cycles."""
     depths: dict[int, int] = {}
     waiting = list(boxes)
@@ -119,7 +119,7 @@ def _depths(boxes: Sequence[Box], wires: Sequence[Wire]) -> dict[int, int]:
     return depths
 
 
-def _settle(part: Part) -> None:
+def _assign_rows(part: Component) -> None:
     """Assign each box a row: level with its topmost predecessor, but below the earlier boxes of its layer."""
     arriving: dict[int, list[End]] = {}
     for wire in part.wires:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.crmd.compat.candidacy import age
+from hashell.stack.crmd.compat.candidacy import compute_election_age
 from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
 
 CPU = (12, 345)
@@ -30,10 +30,10 @@ def others(*makes: str, feature_set: str = "3.20.0") -> list[Peer]:
     ],
 )
 def test_age(makes: tuple[str, ...], last: str, preference: str, told: tuple[int, int]) -> None:
-    assert age(CPU, "3.20.0", others(*makes), last, preference) == told
+    assert compute_election_age(CPU, "3.20.0", others(*makes), last, preference) == told
 
 
 def test_only_equals_count() -> None:
     """Nodes of another feature set win or lose by that."""
-    assert age(CPU, "3.16.1", others(THEIRS, THEIRS), "", "majority") == CPU
-    assert age(CPU, "3.16.1", others(THEIRS, THEIRS, feature_set="3.16.1"), "", "majority") == JUNIOR
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS), "", "majority") == CPU
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS, feature_set="3.16.1"), "", "majority") == JUNIOR

@@ -61,7 +61,7 @@ async def test_the_ring_hears_of_our_fencing_though_the_controller_ends_at_once(
     ring.put("runtime.lease.state", STRING, "held")
     link.want(wanted)
     await until(lambda: told)
-    link.fall_silent()
+    link.block_virtual_ips()
     await link.close()
     assert (b"lease.fenced" in ring.keys) == wanted
 
@@ -77,7 +77,7 @@ async def test_nobody_is_silent_where_the_ring_knows_no_leases(ring: FakeRing) -
 
 async def test_it_reads_again_when_the_map_could_not_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """Else a node that was left out would never learn of it, and would keep a service that nobody hears."""
-    monkeypatch.setattr("hashell.stack.crmd.connections.lease._PAUSE", 0.01)
+    monkeypatch.setattr("hashell.stack.crmd.connections.lease._RETRY_DELAY", 0.01)
     told: Told = []
     ring = FakeRing()
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))

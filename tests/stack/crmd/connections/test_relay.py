@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.settings import NodeSettings
-from hashell.stack.crmd.connections.relay import RemoteRelay, speak_for
+from hashell.stack.crmd.connections.relay import RemoteRelay, add_node_identity
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ from hashell.stack.crmd.connections.relay import RemoteRelay, speak_for
 )
 def test_a_remote_node_does_not_know_its_name(service, asked, told):
     message = parse(asked)
-    speak_for("r1", service, message)
+    add_node_identity("r1", service, message)
     assert compact(message) == told
 
 

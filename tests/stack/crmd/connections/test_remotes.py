@@ -15,12 +15,12 @@ from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections import remotes
-from hashell.stack.crmd.connections.remotes import News, RemoteConnections
+from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
 from hashell.stack.wire.lrmd.messages import generic_notify, new_client_notify, reply, result_event
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
-from hashell.stack.wire.remote.messages import NOTIFY, REPLY, from_remote, marked, number_of
-from hashell.stack.wire.remote.stream import RemoteStream, serve_with
+from hashell.stack.wire.remote.messages import NOTIFY, REPLY, from_remote, number_of, with_remote_header
+from hashell.stack.wire.remote.stream import RemoteStream, make_server_factory
 from tests.patience import DEADLINE
 
 KEY = b"k" * 4096
@@ -42,7 +42,7 @@ class Remote:
         self.streams.append(stream)
 
     def tell(self, element: etree._Element) -> None:
-        self.streams[-1].send(marked(element, NOTIFY))
+        self.streams[-1].send(with_remote_header(element, NOTIFY))
 
     def _answer(self, stream: RemoteStream, request: etree._Element) -> None:
         op = request.get("lrmd_op", "")
@@ -54,7 +54,7 @@ class Remote:
             assert request.get("lrmd_is_ipc_provider") == "true"
             for name, value in (("lrmd_op", op), ("lrmd_clientid", "x"), ("uptime", "74")):
                 answer.set(name, value)
-        stream.send(marked(answer, REPLY, number_of(request)))
+        stream.send(with_remote_header(answer, REPLY, number_of(request)))
         if op == "lrmd_rsc_poke":
             self.tell(generic_notify(0, len(self.asked), op, ""))
 
@@ -62,7 +62,7 @@ class Remote:
 @contextlib.asynccontextmanager
 async def serving() -> AsyncIterator[Remote]:
     found = Remote()
-    make = serve_with(Tls(Credentials(KEY), server=True), found.accept)
+    make = make_server_factory(Tls(Credentials(KEY), server=True), found.accept)
     server = await asyncio.get_running_loop().create_server(make, "127.0.0.1", 0)
     found.port = server.sockets[0].getsockname()[1]
     try:
@@ -79,7 +79,7 @@ class Bench:
     def __init__(self, settings: NodeSettings) -> None:
         self.news: list[tuple[object, ...]] = []
         self.connections = RemoteConnections(
-            settings, News(**{name: self._note(name) for name in News.__annotations__})
+            settings, RemoteCallbacks(**{name: self._note(name) for name in RemoteCallbacks.__annotations__})
         )
 
     def _note(self, name: str) -> Callable[..., None]:
@@ -132,7 +132,7 @@ async def test_operations_are_ordered_and_their_results_told(bench: Bench) -> No
 async def test_a_mute_remote_node_holds_up_no_other_and_is_given_up(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(remotes, "_ANSWER", 0.5)
+    monkeypatch.setattr(remotes, "_REPLY_TIMEOUT", 0.5)
     async with serving() as mute, serving() as other:
         mute.mute = ("lrmd_rsc_register",)
         for name, remote in (("r1", mute), ("r2", other)):
@@ -150,7 +150,7 @@ async def test_a_mute_remote_node_holds_up_no_other_and_is_given_up(
 async def test_who_does_not_register_us_in_time_is_no_remote_node(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(remotes, "_ANSWER", 0.2)
+    monkeypatch.setattr(remotes, "_REPLY_TIMEOUT", 0.2)
     async with serving() as remote:
         remote.mute = ("register",)
         bench.connect("r1", remote.port)

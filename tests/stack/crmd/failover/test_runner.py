@@ -312,7 +312,7 @@ def changed(world: PerfectWorld) -> None:
 
 def with_another(world: PerfectWorld) -> None:
     for host in world.hosts.values():
-        host.core.standing.left_at([3, 4], "0.0.0")
+        host.core.standing.record_loss([3, 4], "0.0.0")
     world.crash(4)
     lose(world, 3)
 
@@ -440,7 +440,7 @@ def test_orders_are_made_when_the_ring_begins_to_give_leases() -> None:
 
 def test_a_large_cluster_has_no_orders(monkeypatch: pytest.MonkeyPatch) -> None:
     """Making them would keep its controller from hearing anything else."""
-    monkeypatch.setattr(planner, "MOST", 5)
+    monkeypatch.setattr(planner, "MAX_HISTORIES", 5)
     world = cluster()
     assert told(world) == 0 and logged(world, "histories are too many") == ["n3"]
 

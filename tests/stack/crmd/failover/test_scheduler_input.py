@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage.question import Questions
-from hashell.stack.crmd.failover.plans import Basis, Order, Plan, StandingOrders
-from hashell.stack.crmd.failover.scheduler_input import after_loss, mark_started
+from hashell.model.coverage.question import SchedulerInputPreparer
+from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, PlannedStart
+from hashell.stack.crmd.failover.scheduler_input import mark_started, simulate_node_loss
 
 REQUEST = """<rsc_op id="3" operation="start" operation_key="web_start_0" on_node="n1" on_node_uuid="1"
  transition-key="3:0:0:standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx">
@@ -32,9 +32,9 @@ def test_nor_when_the_node_itself_has_told_of_the_start() -> None:
 
 def _request(version: str) -> etree._Element:
     """The same order, as it is heard for one version of the CIB or another."""
-    plan = Plan((Order(3, "n1", frozenset(), etree.fromstring(REQUEST)),))
-    sent = StandingOrders(Basis(version, frozenset(), frozenset()), {2: plan}).element()
-    return StandingOrders.read(sent).losses[2].orders[0].request
+    plan = Plan((PlannedStart(3, "n1", frozenset(), etree.fromstring(REQUEST)),))
+    sent = FailoverPlans(Basis(version, frozenset(), frozenset()), {2: plan}).element()
+    return FailoverPlans.read(sent).losses[2].orders[0].request
 
 
 @pytest.mark.parametrize(("failed_for", "told"), [("0.5.1", ["start"]), ("0.5.9", ["start", "stop"])])
@@ -52,6 +52,6 @@ def test_orders_are_asked_for_with_the_options_that_the_dc_would_add() -> None:
         <nodes><node id="1"><instance_attributes><nvpair name="maintenance"/></instance_attributes></node></nodes>
         </configuration><status/></cib>"""
     )
-    beforehand = after_loss(cib, 2, 1)
-    Questions().prepare(cib, ())
+    beforehand = simulate_node_loss(cib, 2, 1)
+    SchedulerInputPreparer().prepare(cib, ())
     assert [pair.get("name") for pair in beforehand.iter("nvpair")] == [pair.get("name") for pair in cib.iter("nvpair")]

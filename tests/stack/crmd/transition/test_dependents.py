@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import Questions
+from hashell.model.coverage import SchedulerInputPreparer
 from hashell.model.document import empty_cib
 from hashell.model.operation.digest import operation_digest
-from hashell.model.operation.unfinished import AT_JOIN, mark
-from hashell.stack.crmd.failover.scheduler_input import unsteady
-from hashell.stack.crmd.transition.dependents import doubtful, missing_in, without
+from hashell.model.operation.unfinished import AT_JOIN, mark_in_progress
+from hashell.stack.crmd.failover.scheduler_input import find_unsafe_starts
+from hashell.stack.crmd.transition.dependents import build_input_without, find_missing_actions, find_possible_dependents
 from hashell.stack.crmd.transition.graph import unpack
 from tests.simulation.policy import decide
 
@@ -64,17 +64,19 @@ def cluster(resources: str, constraints: str, done: dict[str, str], going: str, 
         state.append(etree.fromstring(f'<transient_attributes id="{name[1]}">{scores}</transient_attributes>'))
         histories = etree.SubElement(etree.SubElement(state, "lrm", id=name[1]), "lrm_resources")
         histories.extend(history(key[:-3], last) for key, last in done.items() if key.endswith(name))
-    mark(cib.find(f"status/node_state[@id='1']//lrm_resource[@id='{going}']"), task)
+    mark_in_progress(cib.find(f"status/node_state[@id='1']//lrm_resource[@id='{going}']"), task)
     return cib
 
 
 def verdicts(cib: etree._Element, going: str) -> dict[str, bool]:
     """By "task resource", whether that waits on any node."""
-    Questions().prepare(cib, ())
+    SchedulerInputPreparer().prepare(cib, ())
     graph = unpack(decide(cib, 1))
     changes = [action for action in graph.actions.values() if action.is_change]
     places = {("n1", going)}
-    held = missing_in(unpack(decide(without(cib, graph, places), 0)), doubtful(cib, graph, places))
+    held = find_missing_actions(
+        unpack(decide(build_input_without(cib, graph, places), 0)), find_possible_dependents(cib, graph, places)
+    )
     return {f"{a.task} {a.resource_id}": False for a in changes} | {f"{a.task} {a.resource_id}": True for a in held}
 
 
@@ -157,7 +159,7 @@ def test_a_cloned_group_that_nothing_ties_to_it_does_not_wait() -> None:
 
 
 def test_no_standing_order_builds_on_it() -> None:
-    assert ("n1", "x") in unsteady(cluster(R, BESIDE, ONE, "r"), ())
+    assert ("n1", "x") in find_unsafe_starts(cluster(R, BESIDE, ONE, "r"), ())
 
 
 @pytest.mark.parametrize("notify", ["false", "true"])
@@ -165,6 +167,6 @@ def test_no_standing_order_builds_on_it() -> None:
 def test_another_replica_is_promoted_at_once(inner: str, more: dict[str, str], notify: str) -> None:
     best = '<rsc_location id="best" rsc="all" role="Promoted" node="n1" score="100"/>'
     cib = cluster(clone(inner, PROMOTABLE | {"notify": notify}), best, EVERYWHERE | more, "r")
-    Questions().prepare(cib, ())
+    SchedulerInputPreparer().prepare(cib, ())
     promoted = {action.node for action in unpack(decide(cib, 1)).actions.values() if action.task == "promote"}
     assert promoted - {""} and "n1" not in promoted

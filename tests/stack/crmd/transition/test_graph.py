@@ -70,10 +70,10 @@ class Plain:
         burden = sum(a.task != "stonith" and not a.is_fence_device for a in self.pending())
         if not fencing and 0 < self.graph.batch_limit <= burden:
             return False
-        return action.kind != "rsc_op" or all(self.has_room(node, action) for node in action.burdened)
+        return action.kind != "rsc_op" or all(self.has_room(node, action) for node in action.charged_nodes)
 
     def has_room(self, node: str, action: Action) -> bool:
-        jobs = [a for a in self.pending() if a.kind == "rsc_op" and node in a.burdened]
+        jobs = [a for a in self.pending() if a.kind == "rsc_op" and node in a.charged_nodes]
         return sum(a.counted_as == action.counted_as for a in jobs) < self.throttle.job_limit(node)
 
     def marks(self) -> set[int]:
@@ -147,11 +147,11 @@ def test_services_start_before_those_that_run_are_watched_and_before_fence_devic
         etree.SubElement(operation, "primitive", {"id": name, "class": "stonith" if name == "power" else "ocf"})
         etree.SubElement(operation, "attributes", CRM_meta_interval=interval)
     graph = unpack(root)
-    graph.put_in_order({"b"})
+    graph.prioritize({"b"})
     fired = [action.resource_id for synapse in graph.ready(lambda _: True) for action in synapse.actions]
     assert fired == ["c", "d", "a", "power", "b"]
     graph = unpack(root)
-    graph.put_in_order({"b"}, urgent={"a", "b", "d"})
+    graph.prioritize({"b"}, urgent={"a", "b", "d"})
     assert [synapse.actions[0].resource_id for synapse in graph.ready(lambda _: True)] == ["d", "c", "a", "power", "b"]
 
 
@@ -165,7 +165,7 @@ def test_a_fence_device_takes_no_service_its_turn() -> None:
         </rsc_op></action_set><inputs><trigger><pseudo_event id="1"/></trigger></inputs></synapse></transition_graph>"""
     graph, throttle = unpack(etree.fromstring(text)), Throttle()
     throttle.said("n", str(int(Mode.EXTREME)), "4")
-    graph.put_in_order(())
+    graph.prioritize(())
     order = []
     for synapse in graph.ready(lambda action: throttle.allows(action, graph.charges, 0)):
         fire(graph, synapse.actions[0])

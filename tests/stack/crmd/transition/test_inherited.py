@@ -9,7 +9,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation, OperationResult
 from hashell.model.operation.history import AgentTraits, node_history, record
-from hashell.model.operation.unfinished import AT_JOIN, TASKS, carry_over, unfinished
+from hashell.model.operation.unfinished import AT_JOIN, TASKS, carry_over, find_unfinished_operations
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.executor.history import Resource
 
@@ -35,7 +35,7 @@ def marked(known: etree._Element, told: etree._Element) -> list[str]:
     carry_over(known, told)
     cib = etree.fromstring("<cib><status/></cib>")
     cib[0].append(told)
-    return [one.task for one in unfinished(cib)]
+    return [one.task for one in find_unfinished_operations(cib)]
 
 
 @pytest.mark.parametrize("task", TASKS)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage import Questions
-from hashell.model.coverage.chains import reached
+from hashell.model.coverage import SchedulerInputPreparer
+from hashell.model.coverage.chains import find_reachable
 from hashell.model.document import copy_tree
-from hashell.model.operation.unfinished import unfinished
+from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import unpack
 from hashell.stack.crmd.transition.interlocks import Interlocks
@@ -31,13 +31,13 @@ HOME = prefers("r", "n1")
 
 def done_now(question: etree._Element) -> set[str]:
     """The changes that the DC orders before the stop has ended, as "task resource node"."""
-    Questions().prepare(question, ())
+    SchedulerInputPreparer().prepare(question, ())
     holds = Interlocks(Context(1, "n1"))
     holds.read(question)
     graph = unpack(decide(question, 1))
     second = holds.inherited.dependency_input(graph)
     held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
-    late = reached((action.id for action in held), graph.followers())
+    late = find_reachable((action.id for action in held), graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"
     return {f"{a.task} {a.resource_id} {a.node}" for a in graph.actions.values() if a.is_change and a.id not in late}
 
@@ -106,4 +106,4 @@ def test_a_migration_that_is_under_way_is_not_ordered_again() -> None:
     assert done_now(copy_tree(cib)) == set()
     history = cib.find("status//lrm_resource[@id='r']")
     etree.SubElement(history, "lrm_rsc_op", {"id": "r_migrate_to_0", "operation": "migrate_to", "call-id": "6"})
-    assert not unfinished(cib), "its result has a record of its own"
+    assert not find_unfinished_operations(cib), "its result has a record of its own"

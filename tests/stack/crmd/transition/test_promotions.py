@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import Questions
-from hashell.model.coverage.chains import reached
+from hashell.model.coverage import SchedulerInputPreparer
+from hashell.model.coverage.chains import find_reachable
 from hashell.stack.crmd.transition.graph import Transition, unpack
 from hashell.stack.crmd.transition.promotions import find_pending_nodes, probe_first, unsafe_promotions
 from tests.simulation.policy import decide
@@ -90,10 +90,10 @@ def test_a_primary_may_be_behind_a_connection_of_that_node() -> None:
 def test_it_waits_for_the_probe_where_nothing_is_to_start() -> None:
     graph = unpack(decide(replicas(None, ELSEWHERE + AWAY), 1))
     probes = {a.resource_id: a.id for a in graph.actions.values() if a.is_probe and a.node == "n1"}
-    assert promotion(graph) not in reached([probes["r"]], graph.followers()), "the policy engine sees to it"
+    assert promotion(graph) not in find_reachable([probes["r"]], graph.followers()), "the policy engine sees to it"
     probe_first(graph)
-    assert promotion(graph) in reached([probes["r"]], graph.followers())
-    assert promotion(graph) not in reached([probes["x"]], graph.followers())
+    assert promotion(graph) in find_reachable([probes["r"]], graph.followers())
+    assert promotion(graph) not in find_reachable([probes["x"]], graph.followers())
 
 
 def test_it_does_not_wait_for_a_probe_that_waits_for_it() -> None:
@@ -101,15 +101,15 @@ def test_it_does_not_wait_for_a_probe_that_waits_for_it() -> None:
     (probe,) = (s for s in graph.synapses if s.actions[0].is_probe and s.actions[0].resource_id == "r")
     probe.inputs = (promotion(graph),)
     probe_first(graph)
-    assert promotion(graph) not in reached([probe.actions[0].id], graph.followers())
+    assert promotion(graph) not in find_reachable([probe.actions[0].id], graph.followers())
 
 
 def test_one_that_is_under_way_at_a_join_has_the_role() -> None:
     question = cluster(clone(R, PROMOTABLE), ELSEWHERE, EVERYWHERE, "r", "promote")
-    Questions().prepare(question, ())
+    SchedulerInputPreparer().prepare(question, ())
     graph = unpack(decide(question, 1))
     (demotion,) = (action for action in graph.actions.values() if action.is_change and action.task == "demote")
-    assert demotion.node == "n1" and promotion(graph) in reached([demotion.id], graph.followers())
+    assert demotion.node == "n1" and promotion(graph) in find_reachable([demotion.id], graph.followers())
 
 
 def test_what_needs_the_role_waits_for_one_that_is_under_way() -> None:
@@ -123,4 +123,4 @@ def test_it_waits_for_the_probes_of_a_connection_that_was_forgotten() -> None:
     graph = unpack(decide(cluster(clone(R, PROMOTABLE) + far, away, EVERYWHERE, "r", ""), 1))
     probes = [action.id for action in graph.actions.values() if action.is_probe and action.resource_id == "far"]
     probe_first(graph)
-    assert probes and all(promotion(graph) in reached([probe], graph.followers()) for probe in probes)
+    assert probes and all(promotion(graph) in find_reachable([probe], graph.followers()) for probe in probes)

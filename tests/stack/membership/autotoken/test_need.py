@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.membership.autotoken.need import LEAST, MOST, Need
+from hashell.stack.membership.autotoken.need import LEAST, MOST, TokenEstimator
 
 HOUR = 3600.0
 START = 480_000 * HOUR
 
 
-def calm() -> Need:
+def calm() -> TokenEstimator:
     """A node that has nothing to remember but a calm day."""
-    need = Need(300, START - 30 * HOUR)
+    need = TokenEstimator(300, START - 30 * HOUR)
     need.late(0.001, 0.001, START)
     assert need.milliseconds(START) == LEAST
     return need
@@ -37,7 +37,7 @@ def test_it_rises_at_once_and_falls_after_a_calm_day() -> None:
 
 
 def test_the_number_of_the_file_counts_for_the_first_day() -> None:
-    need = Need(3000, START)
+    need = TokenEstimator(3000, START)
     need.late(0.001, 0.001, START)
     assert need.milliseconds(START + 20 * HOUR) == 3000
     need.late(0.001, 0.001, START + 25 * HOUR)
@@ -56,15 +56,15 @@ def test_a_second_false_alarm_within_a_day_raises_more() -> None:
 def test_a_restart_forgets_nothing() -> None:
     need = calm()
     need.false_alarm(0.4, START)
-    after = Need(300, START + HOUR, need.text())
+    after = TokenEstimator(300, START + HOUR, need.text())
     assert (after.milliseconds(START + HOUR), after.alarms(START + HOUR)) == (600, 1)
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", '{"asked": {"x": 1}, "alarms": {}}', '{"asked": 3, "alarms": {}}'])
 def test_what_is_damaged_counts_as_nothing(text: str) -> None:
-    assert Need(700, START, text).milliseconds(START) == 700
+    assert TokenEstimator(700, START, text).milliseconds(START) == 700
 
 
 def test_a_clock_that_is_set_back_leaves_nothing_for_ever() -> None:
-    need = Need(300, START, Need(900, START + 1000 * HOUR).text())
+    need = TokenEstimator(300, START, TokenEstimator(900, START + 1000 * HOUR).text())
     assert need.milliseconds(START) == 300

@@ -196,5 +196,5 @@ def test_pieces_without_end_take_no_memory() -> None:
     for seq in range(1000, 3000):
         assert window.is_new(seq % 500 + 1000) is True
         for number in range(1, 20):
-            window.piece(seq % 500 + 1000, number, 255, bytes(60_000))
+            window.add_fragment(seq % 500 + 1000, number, 255, bytes(60_000))
     assert sum(len(data) for pieces in window._pieces.values() for data in pieces.values()) <= 34 * 65536

@@ -89,7 +89,7 @@ async def test_a_machine_without_power_costs_no_packet_to_another_node(monkeypat
         return found
 
     healthy = End(2)
-    monkeypatch.setattr(udpu, "bound", bound)
+    monkeypatch.setattr(udpu, "bind_udp_socket", bound)
     end = End(1)
     try:
         async with asyncio.timeout(2):

@@ -23,8 +23,8 @@ from hashell.stack.stonithd.core import Fencer
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
 from hashell.stack.wire.access import verdicts as access
 from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.table import TABLE, line
-from hashell.stack.wire.access.verdicts import RESERVED, Verdict, Who
+from hashell.stack.wire.access.table import TABLE, find_access_entry
+from hashell.stack.wire.access.verdicts import RESERVED, AllowedUsers, Verdict
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
@@ -84,19 +84,19 @@ def test_every_server_has_a_gate() -> None:
 @pytest.mark.parametrize(
     ("who", "root", "admitted", "member"),
     [
-        (Who.MEMBERS, Verdict.GRANTED, Verdict.GRANTED, Verdict.GRANTED),
-        (Who.RULES, Verdict.GRANTED, Verdict.ASK, Verdict.ASK),
-        (Who.ADMITTED, Verdict.GRANTED, Verdict.GRANTED, Verdict.DENIED),
-        (Who.CLUSTER, Verdict.GRANTED, Verdict.DENIED, Verdict.DENIED),
-        (Who.DAEMONS, Verdict.DENIED, Verdict.DENIED, Verdict.DENIED),
+        (AllowedUsers.MEMBERS, Verdict.GRANTED, Verdict.GRANTED, Verdict.GRANTED),
+        (AllowedUsers.RULES, Verdict.GRANTED, Verdict.ASK, Verdict.ASK),
+        (AllowedUsers.ADMITTED, Verdict.GRANTED, Verdict.GRANTED, Verdict.DENIED),
+        (AllowedUsers.CLUSTER, Verdict.GRANTED, Verdict.DENIED, Verdict.DENIED),
+        (AllowedUsers.DAEMONS, Verdict.DENIED, Verdict.DENIED, Verdict.DENIED),
     ],
 )
-def test_verdicts(who: Who, root: Verdict, admitted: Verdict, member: Verdict) -> None:
-    found = access.Line("x", who, "")
-    assert access.judge(found, privileged=True) is root
-    assert access.judge(found, privileged=False, admitted=True) is admitted
-    assert access.judge(found, privileged=False) is member
-    assert access.judge(None, privileged=True) is Verdict.UNKNOWN
+def test_verdicts(who: AllowedUsers, root: Verdict, admitted: Verdict, member: Verdict) -> None:
+    found = access.AccessEntry("x", who, "")
+    assert access.decide_access(found, privileged=True) is root
+    assert access.decide_access(found, privileged=False, admitted=True) is admitted
+    assert access.decide_access(found, privileged=False) is member
+    assert access.decide_access(None, privileged=True) is Verdict.UNKNOWN
 
 
 def op(task: str, *, to: str = "", on: str = "", resource: str = "r", system: str = "crmd", extra: str = "") -> str:
@@ -139,8 +139,8 @@ def op(task: str, *, to: str = "", on: str = "", resource: str = "r", system: st
     ],
 )
 def test_what_a_message_asks_for(service: str, text: str, name: str) -> None:
-    assert access.name_of(service, etree.fromstring(text)) == name
-    assert line(service, name) is not None
+    assert access.classify_request(service, etree.fromstring(text)) == name
+    assert find_access_entry(service, name) is not None
 
 
 CIB = etree.fromstring("""<cib><configuration><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
@@ -189,7 +189,7 @@ id="s"/></lrm_resources></lrm></node_state><node_state id="2" uname="n2"/></stat
     ],
 )
 def test_whom_access_rules_let(service: str, text: str, may: str) -> None:
-    places = access.places(service, etree.fromstring(text), "n1")
+    places = access.list_affected_paths(service, etree.fromstring(text), "n1")
     users = ("operator", "owner", "local", "reader")
     allowed = [user for user in users if all(may_write(CIB, user, (), place) for place in places)]
     assert places and allowed == may.split()
@@ -201,12 +201,12 @@ def test_a_pattern_is_for_any_attribute() -> None:
         '<x task="update" attr_name="a" attr_regex="." attr_host="n1"/>',
         '<x task="update" attr_regex="." attr_host="n1"><op attr_name="a"/></x>',
     ):
-        (place,) = access.places("attrd", etree.fromstring(text), "n1")
+        (place,) = access.list_affected_paths("attrd", etree.fromstring(text), "n1")
         assert place[-1] == Step("nvpair", "name", None)
 
 
 def test_the_cib_manager_judges_changes_by_itself() -> None:
-    assert access.places("cib", etree.fromstring('<x cib_op="cib_modify"/>'), "n1") == []
+    assert access.list_affected_paths("cib", etree.fromstring('<x cib_op="cib_modify"/>'), "n1") == []
 
 
 def test_what_only_daemons_say_is_taken_out_of_a_clients_message() -> None:
@@ -217,26 +217,26 @@ def test_what_only_daemons_say_is_taken_out_of_a_clients_message() -> None:
         "</cib_command>"
     )
     element = etree.fromstring(text)
-    access.take_out("cib", element)
+    access.strip_daemon_attributes("cib", element)
     assert set(element.attrib) == {"t", "cib_op", "cib_callid", "cib_callopt"}
     assert [dict(inner.attrib) for inner in element.iter("cib_command")][1] == {"cib_op": "cib_modify"}
     assert element.find(".//node").get("cib_update") == "true", "what is written is the user's"
     element = etree.fromstring('<x task="update" attr_name="a" crm_task="vote" confirm="1" attr_writer="3"/>')
-    access.take_out("attrd", element)
+    access.strip_daemon_attributes("attrd", element)
     assert set(element.attrib) == {"task", "attr_name"}
 
 
 def test_that_does_not_depend_on_what_a_client_calls_its_elements() -> None:
     part = '<cib_calldata><cib_transaction><y cib_op="cib_modify" cib_update="true"/></cib_transaction></cib_calldata>'
     element = etree.fromstring(f'<x cib_op="cib_commit_transact" cib_update="true" cib_copy="1">{part}</x>')
-    access.take_out("cib", element)
+    access.strip_daemon_attributes("cib", element)
     assert [set(each.attrib) for each in element.iter("x", "y")] == [{"cib_op"}, {"cib_op"}]
 
 
 @pytest.mark.parametrize("options", ["524288", "+524288", " 524288", "524288x", "000000000000524288"])
 def test_options_are_read_as_the_fencer_reads_them(options: str) -> None:
     element = etree.Element("x", st_op="st_fence_history", st_callopt=options)
-    assert access.name_of("stonith-ng", element) == "st_fence_history, cleanup"
+    assert access.classify_request("stonith-ng", element) == "st_fence_history, cleanup"
 
 
 class Served:

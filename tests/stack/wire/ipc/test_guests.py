@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.wire.ipc.guests import GUEST, Account, Guests
+from hashell.stack.wire.ipc.guests import UNPRIVILEGED_LIMITS, Account, UserQuotas
 
 
 class Queue:
@@ -24,7 +24,7 @@ class Queue:
 
 
 def test_whoever_lets_most_wait_goes_first() -> None:
-    account = Account(GUEST)
+    account = Account(UNPRIVILEGED_LIMITS)
     mute = [Queue(account) for _ in range(20)]
     reader = Queue(account)
     for _ in range(100):
@@ -33,30 +33,30 @@ def test_whoever_lets_most_wait_goes_first() -> None:
                 queue.put(100_000)
         reader.put(100_000)
         reader.put(-100_000)
-        assert sum(queue.size for queue in mute) <= GUEST.waiting
+        assert sum(queue.size for queue in mute) <= UNPRIVILEGED_LIMITS.waiting
     assert any(queue.given_up for queue in mute) and not reader.given_up
 
 
 def test_many_connections_get_a_user_no_more_than_one() -> None:
-    guests = Guests((0, 90))
+    guests = UserQuotas((0, 90))
     account = guests.account(1000)
     assert account is guests.account(1000) and account is not guests.account(1001)
-    account.connections = GUEST.connections or 0
-    assert not account.admits() and guests.account(1001).admits()
+    account.connections = UNPRIVILEGED_LIMITS.connections or 0
+    assert not account.allows_connection() and guests.account(1001).allows_connection()
     guests.account(90).connections = 10**6
-    assert guests.account(90).admits(), "the cluster's own daemons are never too many"
+    assert guests.account(90).allows_connection(), "the cluster's own daemons are never too many"
 
 
 def test_buffers_shrink_to_the_least_when_a_user_has_many() -> None:
-    account = Account(GUEST)
-    assert GUEST.buffers is not None
-    account.buffers = GUEST.buffers - 100
+    account = Account(UNPRIVILEGED_LIMITS)
+    assert UNPRIVILEGED_LIMITS.buffers is not None
+    account.buffers = UNPRIVILEGED_LIMITS.buffers - 100
     assert (account.buffer(100, 10), account.buffer(101, 10)) == (100, 10)
 
 
 def test_a_user_gets_his_part_of_the_time_and_no_more() -> None:
     """He asks without a pause, for an hour; each request takes 0.1 s."""
-    account = Account(GUEST)
+    account = Account(UNPRIVILEGED_LIMITS)
     now = worked = 0.0
     while now < 3600:
         pause = account.pause(now)
@@ -64,19 +64,19 @@ def test_a_user_gets_his_part_of_the_time_and_no_more() -> None:
         if not pause:
             now += 0.1
             worked += 0.1
-            account.worked(0.1, now)
-    assert worked == pytest.approx(3600 * GUEST.share, rel=0.02)
+            account.charge_time(0.1, now)
+    assert worked == pytest.approx(3600 * UNPRIVILEGED_LIMITS.share, rel=0.02)
 
 
 def test_who_asks_now_and_then_never_waits() -> None:
-    account = Account(GUEST)
+    account = Account(UNPRIVILEGED_LIMITS)
     for second in range(0, 1000, 2):
         assert not account.pause(float(second))
-        account.worked(0.4, float(second))
+        account.charge_time(0.4, float(second))
 
 
 def test_nobody_waits_for_longer_than_his_program_does() -> None:
-    account = Account(GUEST)
-    account.worked(1000.0, 0.0)
+    account = Account(UNPRIVILEGED_LIMITS)
+    account.charge_time(1000.0, 0.0)
     assert 0 < account.pause(0.0) <= 5.0
     assert not account.pause(5.1)

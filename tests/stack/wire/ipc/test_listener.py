@@ -17,7 +17,7 @@ import pytest
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import guests, listener
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import GUEST, Guests
+from hashell.stack.wire.ipc.guests import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.ipc.server import IpcServer
 from tests.stack.wire.ipc.test_server import DEADLINE, answer, message, until
 from tests.stack.wire.strangers import knock
@@ -26,10 +26,10 @@ from tests.stack.wire.strangers import knock
 class House:
     """A server for which our own user is a guest."""
 
-    def __init__(self, refuse: int = 0, allowance: guests.Allowance = GUEST) -> None:
+    def __init__(self, refuse: int = 0, allowance: guests.QuotaLimits = UNPRIVILEGED_LIMITS) -> None:
         self.name = f"t-{uuid.uuid4().hex[:8]}"
         self.refuse = refuse
-        self.guests = Guests((), allowance)
+        self.guests = UserQuotas((), allowance)
         self.server = IpcServer(
             self.name,
             on_connect=lambda c: None,
@@ -86,7 +86,7 @@ async def test_who_says_nothing_is_not_waited_for_in_numbers(house: House, refus
     for _ in range(20):
         knock(house.name, 15, held)
         await asyncio.sleep(0)
-    most = listener._REFUSED if refuse else GUEST.greetings
+    most = listener._REFUSED if refuse else UNPRIVILEGED_LIMITS.greetings
     await until(lambda: house.sockets == most)
     house.refuse = 0
     house.server._listener._turned_away.clear()
@@ -115,7 +115,7 @@ async def test_the_refused_hear_why(house: House) -> None:
 
 
 async def test_one_user_has_so_many_connections_and_no_more() -> None:
-    house = House(allowance=replace(GUEST, connections=5))
+    house = House(allowance=replace(UNPRIVILEGED_LIMITS, connections=5))
     await house.server.start()
     clients = [IpcClient(house.name) for _ in range(6)]
     for client in clients[:5]:
@@ -148,7 +148,7 @@ async def test_files_are_left_for_the_daemons_own_work(house: House, files: int)
 
 
 async def test_absurd_buffers_take_no_more_memory_than_a_user_may_have() -> None:
-    house = House(allowance=replace(GUEST, buffers=2 * 1024 * 1024))
+    house = House(allowance=replace(UNPRIVILEGED_LIMITS, buffers=2 * 1024 * 1024))
     await house.server.start()
     clients = [IpcClient(house.name, max_message=2**32 - 1, wish=None) for _ in range(4)]
     for client in clients:

@@ -21,7 +21,7 @@ from hashell.stack.runtime import allow_many_files
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import sendqueue
 from hashell.stack.wire.ipc.client import IpcClient
-from hashell.stack.wire.ipc.guests import GUEST, Guests
+from hashell.stack.wire.ipc.guests import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker import server as pacemaker
 from hashell.stack.wire.pacemaker.client import PacemakerClient
@@ -86,7 +86,11 @@ async def test_a_client_that_stops_reading_is_given_up_and_nobody_else_waits(new
 
 async def test_twenty_who_never_read_take_no_more_than_one_may(news, monkeypatch) -> None:
     """Of a user who is a guest: his clients together have a limit, and one of his that reads loses nothing."""
-    monkeypatch.setattr(pacemaker, "cluster_guests", lambda _settings: Guests((), replace(GUEST, waiting=4_000_000)))
+    monkeypatch.setattr(
+        pacemaker,
+        "create_user_quotas",
+        lambda _settings: UserQuotas((), replace(UNPRIVILEGED_LIMITS, waiting=4_000_000)),
+    )
     crowd = News()
     await crowd.server.start()
     heard: list[etree._Element] = []

@@ -15,7 +15,7 @@ from hashell.stack.supervisor import prepare
 from hashell.stack.wire.corosync import clients
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
-from hashell.stack.wire.ipc.client import IpcClient, StrangerError
+from hashell.stack.wire.ipc.client import IpcClient, UntrustedServerError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.server import PacemakerServer
 from tests.stack.wire.strangers import EVE, bind, process_of
@@ -51,7 +51,7 @@ async def test_no_client_talks_to_a_stranger(user: str) -> None:
     names = [settings.ipc_name(service) for service in services.SERVICES]
     with process_of(EVE, lambda: bind(names, held)) as pid:
         for service in services.SERVICES:
-            with pytest.raises(StrangerError, match=f"process {pid} .* of user {EVE}.*kill {pid}") as caught:
+            with pytest.raises(UntrustedServerError, match=f"process {pid} .* of user {EVE}.*kill {pid}") as caught:
                 await _client(settings, service).connect()  # type: ignore[attr-defined]
             assert caught.value.errno == errno.EPERM
 
@@ -61,7 +61,7 @@ async def test_a_stranger_hears_nothing() -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as listener:
         listener.bind(qbframe.abstract_address(name))
         listener.listen(1)
-        with pytest.raises(StrangerError):
+        with pytest.raises(UntrustedServerError):
             await IpcClient(name, servers=frozenset((os.geteuid() + 1,))).connect(5.0)
         listener.settimeout(20)
         accepted, _address = listener.accept()
@@ -88,9 +88,9 @@ def test_a_node_that_finds_a_name_taken_says_by_whom(service: str, listen: bool)
             prepare.check_names(settings, with_membership=True)
         if service in ("cmap", "quorum"):
             with pytest.raises(HashellError, match=f"process {pid} .* of user {EVE}"):
-                prepare.foreign_ring(settings)
+                prepare.corosync_pid(settings)
     prepare.check_names(settings, with_membership=True)
-    assert prepare.foreign_ring(settings) == 0
+    assert prepare.corosync_pid(settings) == 0
 
 
 @as_root
@@ -107,7 +107,7 @@ def test_a_ring_of_our_own_user_is_one() -> None:
     settings = _settings(user="")
     held: list[socket.socket] = []
     bind([settings.ipc_name("cmap")], held)
-    assert prepare.foreign_ring(settings) == os.getpid()
+    assert prepare.corosync_pid(settings) == os.getpid()
     with pytest.raises(HashellError, match=f"already served by process {os.getpid()}"):
         prepare.check_names(settings, with_membership=True)
     held[0].close()

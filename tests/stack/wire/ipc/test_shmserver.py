@@ -216,7 +216,7 @@ def test_nobody_else_writes_into_a_connection(server: int, client: int) -> None:
 
     def make() -> None:
         fd = os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600)
-        ipcplaces.give_file(fd, qbframe.Credentials(1, client, _GROUP), _GROUP)
+        ipcplaces.grant_file_access(fd, qbframe.Credentials(1, client, _GROUP), _GROUP)
 
     def use() -> None:
         os.close(os.open(path, os.O_RDWR))
@@ -240,7 +240,7 @@ def test_the_group_gets_in_where_files_have_no_access_lists(monkeypatch) -> None
     def make() -> None:
         monkeypatch.setattr(os, "setxattr", without)
         fd = os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600)
-        ipcplaces.give_file(fd, qbframe.Credentials(1, _CLIENT, _GROUP), _GROUP)
+        ipcplaces.grant_file_access(fd, qbframe.Credentials(1, _CLIENT, _GROUP), _GROUP)
 
     try:
         assert _as_user(_DAEMON, make)
@@ -261,7 +261,7 @@ def test_folders_of_dead_servers_are_removed(prefix, tmp_path):
         folder.mkdir()
         (folder / f"qb-request-{prefix}cmap-header").touch()
     try:
-        ipcplaces.remove_stale_folders(NodeSettings(ipc_prefix=prefix, run_dir=tmp_path))
+        ipcplaces.remove_stale_dirs(NodeSettings(ipc_prefix=prefix, run_dir=tmp_path))
         assert not dead.exists()
         assert alive.exists() == (prefix == "")
     finally:
@@ -279,7 +279,7 @@ def test_what_killed_servers_left_is_removed_by_no_link(tmp_path: Path) -> None:
     link = Path("/dev/shm") / f"qb-1-2-3-{uuid.uuid4().hex[:6]}"
     link.symlink_to(precious)
     try:
-        ipcplaces.remove_stale_folders(NodeSettings(ipc_prefix=prefix, run_dir=tmp_path))
+        ipcplaces.remove_stale_dirs(NodeSettings(ipc_prefix=prefix, run_dir=tmp_path))
         assert len(list(precious.iterdir())) == 1
     finally:
         link.unlink()
@@ -287,11 +287,11 @@ def test_what_killed_servers_left_is_removed_by_no_link(tmp_path: Path) -> None:
 
 async def test_a_shared_folder_that_somebody_filled_keeps_nobody_out(monkeypatch) -> None:
     def full(parent: str, *numbers: int) -> str:
-        if parent == ipcplaces.shared_place():
+        if parent == ipcplaces.shared_ipc_dir():
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        return ipcplaces.make_folder(parent, *numbers)
+        return ipcplaces.make_connection_dir(parent, *numbers)
 
-    monkeypatch.setattr(ipcserver, "make_folder", full)
+    monkeypatch.setattr(ipcserver, "make_connection_dir", full)
     with tempfile.TemporaryDirectory(dir="/tmp", prefix="o") as place:  # short: names of sockets begin with it
         echo = EchoServer(kind=qbframe.SHM, own_place=place)
         await echo.server.start()

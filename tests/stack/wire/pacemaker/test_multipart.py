@@ -8,10 +8,10 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.foreigntext import FROM_OURS
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import HOST, Guests
+from hashell.stack.wire.ipc.guests import PRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.frame import (
@@ -52,16 +52,16 @@ def test_round_trip_at_part_boundaries(size):
 @pytest.mark.parametrize(
     ("parts", "limit"),
     [
-        pytest.param(PARTS[1:], FROM_OURS.size, id="no first part"),
-        pytest.param([PARTS[0], *PARTS[2:]], FROM_OURS.size, id="gap"),
-        pytest.param([*PARTS[:2], *PARTS[1:]], FROM_OURS.size, id="duplicate"),
-        pytest.param([split(6, 0, LONG.encode())[0], *PARTS[1:]], FROM_OURS.size, id="other message"),
-        pytest.param([PARTS[0], PARTS[1][:-1], *PARTS[2:]], FROM_OURS.size, id="truncated"),
+        pytest.param(PARTS[1:], PRIVILEGED_XML_LIMITS.size, id="no first part"),
+        pytest.param([PARTS[0], *PARTS[2:]], PRIVILEGED_XML_LIMITS.size, id="gap"),
+        pytest.param([*PARTS[:2], *PARTS[1:]], PRIVILEGED_XML_LIMITS.size, id="duplicate"),
+        pytest.param([split(6, 0, LONG.encode())[0], *PARTS[1:]], PRIVILEGED_XML_LIMITS.size, id="other message"),
+        pytest.param([PARTS[0], PARTS[1][:-1], *PARTS[2:]], PRIVILEGED_XML_LIMITS.size, id="truncated"),
         pytest.param(PARTS, PART_SIZE + 1, id="too long"),
     ],
 )
 def test_an_invalid_message_is_rejected_once(parts, limit):
-    reassembler, errors = Reassembler(replace(FROM_OURS, size=limit)), []
+    reassembler, errors = Reassembler(replace(PRIVILEGED_XML_LIMITS, size=limit)), []
     for part in parts:
         try:
             assert reassembler.feed(part) is None
@@ -96,7 +96,7 @@ async def test_the_server_replies_in_the_format_of_the_request(daemon, text, rep
 
 
 async def test_incomplete_requests_of_one_user_share_a_limit(daemon):
-    guests = Guests((), guest=replace(HOST, waiting=4 * PART_SIZE))
+    guests = UserQuotas((), guest=replace(PRIVILEGED_LIMITS, waiting=4 * PART_SIZE))
     server = PacemakerServer(daemon.settings, "attrd", on_request=daemon.request, guests=guests)
     await server.start()
     first, second = (IpcClient(daemon.settings.ipc_name("attrd")) for _ in range(2))

@@ -18,7 +18,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import Guests
+from hashell.stack.wire.ipc.guests import UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
@@ -307,7 +307,7 @@ async def test_a_guest_has_access_rules_asked_once_at_a_time():
         "attrd",
         on_request=lambda _client, request: done.append(request.element.get("n")),
         gate=Rules(),
-        guests=Guests(()),
+        guests=UserQuotas(()),
     )
     await server.start()
     clients = [PacemakerClient(settings, "attrd") for _ in range(3)]

@@ -26,9 +26,9 @@ def test_without_reaping_the_quorum_decides_the_state():
     cache = PeerCache(1, "node1", auto_reap=False)
     cache.confchg([(1, 10), (2, 20)], [], 1.0)
     assert cache.get(2).online and cache.get(2).state == "" and not cache.active()
-    assert names(cache.quorum_view(8, [2, 1], 2.0)) == [1, 2]
+    assert names(cache.apply_quorum_view(8, [2, 1], 2.0)) == [1, 2]
     assert names(cache.active()) == [1, 2]
-    assert names(cache.quorum_view(12, [1], 3.0)) == [2]
+    assert names(cache.apply_quorum_view(12, [1], 3.0)) == [2]
     assert cache.get(2).state == LOST and cache.get(2).when_lost == 3.0
     cache.confchg([(1, 10), (2, 20)], [], 62.0)
     assert cache.get(2).state == LOST
@@ -38,9 +38,9 @@ def test_without_reaping_the_quorum_decides_the_state():
 
 def test_empty_first_quorum_view_is_ignored():
     cache = PeerCache(1, "node1", auto_reap=False)
-    assert cache.quorum_view(4, [], 1.0) == []
-    cache.quorum_view(4, [1], 1.0)
-    assert names(cache.quorum_view(8, [], 2.0)) == [1]
+    assert cache.apply_quorum_view(4, [], 1.0) == []
+    cache.apply_quorum_view(4, [1], 1.0)
+    assert names(cache.apply_quorum_view(8, [], 2.0)) == [1]
 
 
 def test_restarted_daemon_is_not_gone():
@@ -104,17 +104,17 @@ def test_a_message_renames_no_listed_node_and_takes_no_name_of_another():
 def test_a_new_node_list_gives_names_and_takes_none():
     cache = PeerCache(1, "node1", listed={1: "node1", 2: "node2", 3: "node3"})
     cache.confchg([(1, 10), (3, 30), (4, 40)], [], 1.0)
-    assert names(cache.list_names({1: "other", 3: "rome1", 4: "node4"})) == [3, 4]
+    assert names(cache.apply_nodelist({1: "other", 3: "rome1", 4: "node4"})) == [3, 4]
     assert [peer.name for peer in cache.peers()] == ["node1", "rome1", "node4"]
     assert cache.name_of(2) == "node2" and not cache.learn_name(4, "node5")
-    assert cache.list_names({1: "node1", 3: "rome1", 4: "node4"}) == []
+    assert cache.apply_nodelist({1: "node1", 3: "rome1", 4: "node4"}) == []
 
 
 def test_forget_spares_active_nodes_and_ourselves():
     cache = PeerCache(1, "node1", auto_reap=False)
     cache.learn_name(2, "node2")
     cache.confchg([(1, 10), (2, 20)], [], 1.0)
-    cache.quorum_view(4, [1, 2], 1.0)
+    cache.apply_quorum_view(4, [1, 2], 1.0)
     assert cache.forget(2) == [] and cache.forget(1) == []
     cache.confchg([(1, 10)], [(2, 20)], 2.0)
     assert names(cache.forget(0, "NODE2")) == [2]
@@ -137,7 +137,7 @@ def test_invariants_hold_for_any_history(reap, history):
             group = nodes
             assert sorted(p.nodeid for p in cache.peers() if p.online) == sorted(nodes)
         else:
-            cache.quorum_view(step, nodes, float(step))
+            cache.apply_quorum_view(step, nodes, float(step))
         cache.check_invariants()
 
 
@@ -145,8 +145,8 @@ def test_a_name_that_comes_back_with_another_id_leads_there():
     cache = PeerCache(2, "n2", listed={1: "n1", 2: "n2"}, auto_reap=False)
     cache.confchg([(1, 10), (2, 20)], [], 1.0)
     cache.confchg([(2, 20)], [(1, 10)], 2.0)
-    cache.list_names({2: "n2"})
-    cache.list_names({2: "n2", 3: "n1"})
+    cache.apply_nodelist({2: "n2"})
+    cache.apply_nodelist({2: "n2", 3: "n1"})
     assert cache.by_name("n1") is None and cache.name_of(1) == ""
     cache.confchg([(2, 20), (3, 30)], [], 3.0)
     assert cache.by_name("n1").nodeid == 3

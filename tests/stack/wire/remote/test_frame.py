@@ -12,11 +12,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
-from hashell.model.foreigntext import FROM_OURS
+from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS
 from hashell.model.xmltext import compact, parse
 from hashell.stack.wire.remote import frame
 from hashell.stack.wire.remote.frame import MessageReader, RemoteFrameError
-from hashell.stack.wire.remote.messages import content_of, from_remote, marked, to_remote
+from hashell.stack.wire.remote.messages import content_of, from_remote, to_remote, with_remote_header
 
 VECTORS = Path(__file__).resolve().parents[3] / "conformance/data/remote-vectors.json"
 
@@ -47,7 +47,7 @@ def test_relayed_messages_have_the_attributes_of_the_original_in_its_order():
         op, session = given.pop("op"), given.pop("session", "")
         kind, number = element.get("lrmd_remote_msg_type"), int(element.get("lrmd_remote_msg_id"))
         make = to_remote if kind == "request" else from_remote
-        assert compact(marked(make(op, session, content_of(element), **given), kind, number)) == xml
+        assert compact(with_remote_header(make(op, session, content_of(element), **given), kind, number)) == xml
 
 
 @given(st.lists(st.binary(min_size=1, max_size=200).filter(lambda text: not text.endswith(b"\0"))), st.data())
@@ -57,7 +57,7 @@ def test_messages_survive_any_cut(texts, data):
     reader, found = MessageReader(), []
     for begin, end in zip([0, *cuts], [*cuts, len(stream)]):
         found += reader.feed(stream[begin:end])
-    assert found == texts and not reader.halfway
+    assert found == texts and not reader.has_partial_message
 
 
 def header(
@@ -77,7 +77,10 @@ def test_the_other_order_of_bytes_and_compressed_texts_are_read():
     ("begin", "reason"),
     [
         (header(magic=0x47455420), "begins with 0x47455420"),
-        (header(total=2**32 - 1, plain=2**32 - 41), f"4294967295 bytes is announced, the limit is {FROM_OURS.size}"),
+        (
+            header(total=2**32 - 1, plain=2**32 - 41),
+            f"4294967295 bytes is announced, the limit is {PRIVILEGED_XML_LIMITS.size}",
+        ),
         (header(total=60, packed=20, plain=2**31), "2147483648 bytes is announced"),
         (header(total=39, offset=40), "contradict"),
         (header(total=50), "contradict"),
@@ -100,7 +103,7 @@ def test_any_bytes_are_messages_or_an_error(data):
 
 def test_marks_are_put_on_a_copy():
     element = etree.Element("lrmd_notify", lrmd_op="lrmd_rsc_poke")
-    assert compact(marked(element, "notify")) == (
+    assert compact(with_remote_header(element, "notify")) == (
         '<lrmd_notify lrmd_op="lrmd_rsc_poke" lrmd_remote_msg_id="0" lrmd_remote_msg_type="notify"/>'
     )
     assert compact(element) == '<lrmd_notify lrmd_op="lrmd_rsc_poke"/>'

@@ -15,7 +15,7 @@ from hashell.model.xmltext import compact
 from hashell.stack.wire.remote import frame, gnutls, stream
 from hashell.stack.wire.remote.credentials import Certificates, Credentials
 from hashell.stack.wire.remote.gnutls import Tls, TlsSession
-from hashell.stack.wire.remote.stream import RemoteStream, RemoteUnreachable, serve_with
+from hashell.stack.wire.remote.stream import RemoteStream, RemoteUnreachable, make_server_factory
 from tests.patience import DEADLINE
 from tests.stack.wire.remote.certificates import signed_by_own_authority
 
@@ -40,7 +40,7 @@ class Remote:
 @contextlib.asynccontextmanager
 async def remote(credentials: Credentials = KEY):
     found = Remote()
-    make = serve_with(Tls(credentials, server=True), found.accept)
+    make = make_server_factory(Tls(credentials, server=True), found.accept)
     server = await asyncio.get_running_loop().create_server(make, "127.0.0.1", 0)
     found.port = server.sockets[0].getsockname()[1]
     try:

@@ -19,7 +19,7 @@ MAX_USER_DATA = 65536
 DEFAULT_THRESHOLD = 100
 
 
-def available(model: str) -> bool:
+def is_available(model: str) -> bool:
     """Return whether the compression model is supported and its Python package is installed."""
     if model == "lzo2":
         return False
@@ -37,7 +37,7 @@ class Compressor:
     """
 
     def __init__(self, model: str, threshold: int = 0, level: int = 0) -> None:
-        if model not in MODELS or not available(model):
+        if model not in MODELS or not is_available(model):
             raise ValueError(f"compression model {model} is not available here")
         self.number = MODELS[model]
         self.threshold = threshold or DEFAULT_THRESHOLD
@@ -83,7 +83,7 @@ def decompress(model: int, data: bytes) -> bytes:
     if model == 0:
         return data
     name = _NAMES.get(model, "")
-    if not name or not available(name):
+    if not name or not is_available(name):
         raise ValueError(f"data compressed with {name or f'model {model}'}, which is not available here")
     try:
         if name == "zstd":

@@ -37,7 +37,7 @@ from hashell.stack.membership.transport.knet.frames import (
     Ping,
     Pmtud,
     decode,
-    unpacked,
+    decompress_payload,
 )
 from hashell.stack.membership.transport.knet.link import TRIES, Link, time_bytes
 from hashell.stack.membership.transport.knet.mtu import HEADERS
@@ -46,7 +46,7 @@ from hashell.stack.membership.transport.knet.window import Window
 TICK = 0.2  # maximum seconds between link checks
 RESYNC = 8191
 _TARGET = slice(9, 13)
-_EVERYBODY = bytes(4)
+_BROADCAST_TARGET = bytes(4)
 
 
 def crypto_of(config: KnetConfig) -> Crypto | None:
@@ -132,13 +132,13 @@ class KnetCore:
                 peer.links[number] = Link(node, link_config, (address, link_config.port), config.mtu)
         for peer in self.peers.values():
             peer.sources = {link.target: link for link in peer.links.values()}
-            self._choose(peer)
+            self._select_links(peer)
 
     # ---------------------------------------------------------------- sending
 
     def send(self, dest: int, data: bytes) -> None:
         """Send a Totem packet to node `dest`, or to all reachable peers for 0. The caller handles local delivery."""
-        peers = [p for p in self.peers.values() if p.active] if dest == 0 else self._only(dest)
+        peers = [p for p in self.peers.values() if p.active] if dest == 0 else self._unicast_peers(dest)
         if not peers:
             return
         again = bool(dest) and data == peers[0].last
@@ -150,7 +150,7 @@ class KnetCore:
         bcast = int(dest == 0)
         if len(body) <= size:
             head = DATA_FIELDS.pack(VERSION, DATA, self.me, seq, model, bcast, 1, 0, 0)
-            self._emit(peers, self._sealed(head + body), again)
+            self._emit(peers, self._seal(head + body), again)
         else:
             count = -(-len(body) // size)
             if count > MAX_FRAGMENTS:
@@ -158,7 +158,7 @@ class KnetCore:
                 return
             for number in range(count):
                 head = DATA_FIELDS.pack(VERSION, DATA, self.me, seq, model, bcast, count, number + 1, 0)
-                self._emit(peers, self._sealed(head + body[number * size : (number + 1) * size]), again)
+                self._emit(peers, self._seal(head + body[number * size : (number + 1) * size]), again)
         self._since_resync += 1
         if self._since_resync >= RESYNC:
             self._since_resync = 0
@@ -167,11 +167,11 @@ class KnetCore:
                     stamp = time_bytes(link.last_pong)
                     self._send(link, Ping(PING, self.me, link.number, stamp, self.seq, 0).encode())
 
-    def _only(self, dest: int) -> list[Peer]:
+    def _unicast_peers(self, dest: int) -> list[Peer]:
         peer = self.peers.get(dest)
         return [peer] if peer is not None and peer.active else []
 
-    def _sealed(self, clear: bytes) -> bytes:
+    def _seal(self, clear: bytes) -> bytes:
         active = self.keys.active
         return active.seal(clear, self._salt()) if active else clear
 
@@ -186,9 +186,9 @@ class KnetCore:
                 links = peer.active
             for link in links:
                 if not self._put(link, packet):
-                    self._shrunk(link)
+                    self._reset_mtu(link)
 
-    def _shrunk(self, link: Link) -> None:
+    def _reset_mtu(self, link: Link) -> None:
         """Fall back to the minimum MTU and restart discovery, because the local interface rejected a packet's size."""
         link.path.mtu = 0
         link.path.searching = False
@@ -196,7 +196,7 @@ class KnetCore:
         self._set_data_mtu()
 
     def _send(self, link: Link, clear: bytes) -> bool:
-        return self._put(link, self._sealed(clear))
+        return self._put(link, self._seal(clear))
 
     def _put(self, link: Link, packet: bytes) -> bool:
         link.counters.tx += 1
@@ -255,14 +255,14 @@ class KnetCore:
             return
         body = clear[DATA_FIELDS.size :]
         if frag_num > 1:
-            whole = peer.window.piece(seq, frag_seq, frag_num, body)
+            whole = peer.window.add_fragment(seq, frag_seq, frag_num, body)
             if whole is None:
                 return
             body = whole
         peer.window.mark(seq)
-        data = unpacked(model, body) if model else body
+        data = decompress_payload(model, body) if model else body
         target = data[_TARGET]
-        if target != _EVERYBODY and target != self._me_bytes and len(data) >= _TARGET.stop:
+        if target != _BROADCAST_TARGET and target != self._me_bytes and len(data) >= _TARGET.stop:
             return
         self._deliver(data, source[0])
 
@@ -303,7 +303,7 @@ class KnetCore:
                 self._down(peer, link)
             elif link.shun_if_behind(peer.links.values(), now):
                 self._log("info", f"link: host: {peer.node} link: {link.number} loses packets")
-                self._choose(peer)
+                self._select_links(peer)
             elif link.is_overdue(now):
                 self._ping(link, now, repeated=True)
         return bool(owing)
@@ -317,8 +317,8 @@ class KnetCore:
             self._down(peer, link)
             return
         link.ease(now)
-        if link.forgive(now):
-            self._choose(peer)
+        if link.expire_penalty(now):
+            self._select_links(peer)
         path = link.path
         if path.searching:
             if path.probe and now - path.sent_at > max(2 * TICK, 4 * link.counters.latency):
@@ -340,16 +340,16 @@ class KnetCore:
         link.up(now)
         self._log("info", f"rx: host: {peer.node} link: {link.number} is up")
         self._link_changed(link)
-        self._choose(peer)
+        self._select_links(peer)
         self._search(link, now)
 
     def _down(self, peer: Peer, link: Link) -> None:
         link.down()
         self._log("info", f"link: host: {peer.node} link: {link.number} is down")
         self._link_changed(link)
-        self._choose(peer)
+        self._select_links(peer)
 
-    def _choose(self, peer: Peer) -> None:
+    def _select_links(self, peer: Peer) -> None:
         """Select the links that carry data to a peer, according to the link mode."""
         before = peer.active
         up = [link for _, link in sorted(peer.links.items()) if link.connected]

@@ -62,7 +62,7 @@ class Data:
 
     def user_data(self) -> bytes:
         """Return the decompressed data of an unfragmented packet. Raises KnetError."""
-        return unpacked(self.compress, self.data)
+        return decompress_payload(self.compress, self.data)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +125,7 @@ def decode(data: bytes) -> Frame:
     raise KnetError("knet-type", f"unknown knet packet type 0x{kind:02x}")
 
 
-def unpacked(model: int, data: bytes) -> bytes:
+def decompress_payload(model: int, data: bytes) -> bytes:
     """Decompress user data. Raises KnetError."""
     try:
         return decompress(model, data)

@@ -9,7 +9,7 @@ from hashell.stack.corosyncconf.diagnostics import ConfRule, NotSupported
 from hashell.stack.corosyncconf.links import PONG_COUNT, crypto_names, link_numbers, link_port, ping_times
 from hashell.stack.corosyncconf.nodes import ConfNode
 from hashell.stack.corosyncconf.parser import Conf
-from hashell.stack.membership.transport.knet.compress import available
+from hashell.stack.membership.transport.knet.compress import is_available
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
 
 MAX_NODE_ID = 0xFFFF
@@ -31,7 +31,7 @@ def check_knet(conf: Conf, nodes: Sequence[ConfNode]) -> None:
             what = f"knet over {conf.text(key)}"
             errors.append(NotSupported(place=conf.place(key), what=what, instead="set knet_transport: udp"))
     model = conf.text("totem.knet_compression_model", "none")
-    if model != "none" and not available(model):
+    if model != "none" and not is_available(model):
         package = {"lz4": "lz4", "lz4hc": "lz4", "zstd": "zstandard"}.get(model, "")
         instead = f"install the Python package {package}, or set" if package else "set"
         place = conf.place("totem.knet_compression_model")

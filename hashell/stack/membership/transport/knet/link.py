@@ -97,7 +97,7 @@ class Link:
         before, self.shunned_until = self.shunned_until, now + _SHUNNED
         return before is None
 
-    def forgive(self, now: float) -> bool:
+    def expire_penalty(self, now: float) -> bool:
         """Stop avoiding this link once its penalty has expired. Return True if that happened now."""
         if self.shunned_until is None or now < self.shunned_until:
             return False

@@ -16,7 +16,13 @@ from hashell.stack.membership.transport.knet.core import KnetCore, crypto_of
 from hashell.stack.membership.transport.knet.frames import KnetError
 from hashell.stack.membership.transport.knet.link import Link
 from hashell.stack.membership.transport.report import LinkReport
-from hashell.stack.membership.transport.sockets import Complaints, bound, drain, never_fragment, waiting
+from hashell.stack.membership.transport.sockets import (
+    SendErrorLog,
+    bind_udp_socket,
+    disable_fragmentation,
+    drain,
+    read_datagrams,
+)
 from hashell.stack.runtime import log_level
 
 _LATE = 0.5
@@ -44,7 +50,7 @@ class KnetTransport:
         self._deliver = deliver
         self._garbage = garbage
         self._sockets: dict[int, socket.socket] = {}
-        self._complaints = Complaints()
+        self._complaints = SendErrorLog()
         self._loop: asyncio.AbstractEventLoop | None = None
         self._ticker: asyncio.TimerHandle | None = None
         self._last_tick = 0.0
@@ -72,8 +78,8 @@ class KnetTransport:
 
     def _bind(self, link: LinkConfig) -> None:
         assert self._loop is not None
-        sock = bound(link.local, link.port)
-        never_fragment(sock)
+        sock = bind_udp_socket(link.local, link.port)
+        disable_fragmentation(sock)
         self._sockets[link.number] = sock
         self._loop.add_reader(sock, self._readable, link.number, sock)
 
@@ -141,13 +147,13 @@ class KnetTransport:
         except OSError as error:
             if error.errno == errno.EMSGSIZE:
                 return False
-            self._complaints.unsent(link.target, error)
+            self._complaints.log_once(link.target, error)
         return True
 
     def _readable(self, number: int, sock: socket.socket) -> None:
         assert self._loop is not None
         now = self._loop.time()
-        for data, source in waiting(sock):
+        for data, source in read_datagrams(sock):
             try:
                 self.core.received(number, data, source, now)
             except KnetError as error:
@@ -163,13 +169,13 @@ class KnetTransport:
             self.core.pause(late)
         self._last_tick = now
         self.core.tick(now)
-        self._ticker = self._loop.call_later(self.core.short_step, self._insist)
+        self._ticker = self._loop.call_later(self.core.short_step, self._retry_pings)
 
-    def _insist(self) -> None:
+    def _retry_pings(self) -> None:
         assert self._loop is not None
         now, due = self._loop.time(), self._last_tick + self.core.step
         if self.core.insist(now) and now + self.core.short_step < due:
-            self._ticker = self._loop.call_later(self.core.short_step, self._insist)
+            self._ticker = self._loop.call_later(self.core.short_step, self._retry_pings)
         else:
             self._ticker = self._loop.call_at(due, self._tick)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 WINDOW = 4096
 _HALF = 0x8000
 _BUFFERS = 33
-LONGEST = 65536  #: bytes of a whole message
+MAX_MESSAGE_BYTES = 65536  #: bytes of a whole message
 
 
 class Window:
@@ -54,11 +54,11 @@ class Window:
         """Mark a message as complete, so that further copies count as duplicates."""
         self._seen[seq % WINDOW] = 1
 
-    def piece(self, seq: int, number: int, total: int, data: bytes) -> bytes | None:
+    def add_fragment(self, seq: int, number: int, total: int, data: bytes) -> bytes | None:
         """Store fragment `number` (from 1) of `total`, and return the whole message once it is complete."""
         pieces = self._pieces.setdefault(seq, {})
         pieces[number] = data
-        if sum(map(len, pieces.values())) > LONGEST:
+        if sum(map(len, pieces.values())) > MAX_MESSAGE_BYTES:
             del self._pieces[seq]
             return None
         if len(pieces) < total:

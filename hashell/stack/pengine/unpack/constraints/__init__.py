@@ -9,7 +9,7 @@ from hashell.stack.pengine.unpack.constraints.colocation import unpack_colocatio
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.stack.pengine.unpack.constraints.ordering import unpack_ordering
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
-from hashell.stack.pengine.unpack.sections import identified, only
+from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
@@ -24,7 +24,7 @@ _KINDS = {
 
 def unpack_constraint_section(ws: WorkingSet) -> None:
     """Parse all constraints in document order, and report elements of an unknown type."""
-    for id, element in identified(ws, only(ws.cib, "constraints"), "*"):
+    for id, element in iter_children_with_id(ws, find_unique_element(ws.cib, "constraints"), "*"):
         unpack = _KINDS.get(str(element.tag))
         if unpack is None:
             config_error(ws, "constraint", element, id=id, value=f"unknown kind {element.tag}")

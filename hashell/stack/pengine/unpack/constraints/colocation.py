@@ -18,9 +18,9 @@ from hashell.stack.pengine.unpack.constraints.names import (
     expand_tags,
     find_constraint_resource,
     find_sides,
+    report_unknown_resource,
     resource_sets,
     tag_members,
-    unknown_resource,
 )
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ _SIDES = (Side("rsc", "rsc-role", "role"), Side("with-rsc", "with-rsc-role", "ro
 
 
 @dataclass(frozen=True)
-class _Terms:
+class _ColocationSettings:
     """The score, roles and node attribute shared by all resource pairs of a colocation constraint or set."""
 
     element: _Element  #: the constraint
@@ -60,9 +60,9 @@ def unpack_colocation(ws: WorkingSet, element: _Element) -> None:
     default = score(element.get("score"), 0, ws.health_scores)
     last: _Element | None = None
     for resource_set in sets:
-        _within_set(ws, element, resource_set, default)
+        _colocate_within_set(ws, element, resource_set, default)
         if last is not None and default != 0:
-            _between_sets(ws, element, last, resource_set, default)
+            _colocate_sets(ws, element, last, resource_set, default)
         last = resource_set
 
 
@@ -71,7 +71,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
     if found is None:
         return
     dependent, primary = found
-    terms = _Terms(
+    terms = _ColocationSettings(
         element,
         element.get("id") or "",
         score(element.get("score"), 0, ws.health_scores),
@@ -82,7 +82,9 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
     _add(ws, terms, dependent, primary, dependent)
 
 
-def _add(ws: WorkingSet, terms: _Terms, dependent: Resource, primary: Resource, critical: Resource) -> None:
+def _add(
+    ws: WorkingSet, terms: _ColocationSettings, dependent: Resource, primary: Resource, critical: Resource
+) -> None:
     """Add a configured colocation unless its score is 0. `influence` defaults to `critical.critical`."""
     if terms.score == 0:
         return
@@ -105,7 +107,7 @@ def _add(ws: WorkingSet, terms: _Terms, dependent: Resource, primary: Resource, 
     )
 
 
-def _within_set(ws: WorkingSet, element: _Element, resource_set: _Element, default: int) -> None:
+def _colocate_within_set(ws: WorkingSet, element: _Element, resource_set: _Element, default: int) -> None:
     value = default
     if resource_set.get("score") is not None:
         value = score(resource_set.get("score"), 0, ws.health_scores)
@@ -114,23 +116,25 @@ def _within_set(ws: WorkingSet, element: _Element, resource_set: _Element, defau
     ordering = resource_set.get("ordering")
     with_previous = ordering is None or ordering.lower() == "group"
     role = resource_set.get("role")
-    terms = _Terms(element, resource_set.get("id") or "", value, role, role)
+    terms = _ColocationSettings(element, resource_set.get("id") or "", value, role, role)
     names = [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]
     previous: Resource | None = None
     for name in names:
         rsc = find_constraint_resource(ws, name)
         if rsc is None:
-            unknown_resource(ws, element, name)
+            report_unknown_resource(ws, element, name)
             return
         if value < 0:
-            _apart_from_earlier(ws, terms, rsc, names)
+            _anti_colocate_with_earlier(ws, terms, rsc, names)
         elif previous is not None:
             pair = (rsc, previous) if with_previous else (previous, rsc)
             _add(ws, terms, *pair, rsc)
         previous = rsc
 
 
-def _apart_from_earlier(ws: WorkingSet, terms: _Terms, rsc: Resource, names: list[str | None]) -> None:
+def _anti_colocate_with_earlier(
+    ws: WorkingSet, terms: _ColocationSettings, rsc: Resource, names: list[str | None]
+) -> None:
     """Anti-colocate `rsc` with each earlier member of its set.
 
     If the set names a clone by its inner resource, no name matches, so later members are included too.
@@ -140,15 +144,15 @@ def _apart_from_earlier(ws: WorkingSet, terms: _Terms, rsc: Resource, names: lis
             return
         other = find_constraint_resource(ws, name)
         if other is None:
-            unknown_resource(ws, terms.element, name)
+            report_unknown_resource(ws, terms.element, name)
             return
         _add(ws, terms, rsc, other, rsc)
 
 
-def _between_sets(ws: WorkingSet, element: _Element, first: _Element, second: _Element, value: int) -> None:
+def _colocate_sets(ws: WorkingSet, element: _Element, first: _Element, second: _Element, value: int) -> None:
     dependents = _refs(ws, element, first, boolean(first.get("sequential")) is not False, 0)
     primaries = _refs(ws, element, second, boolean(second.get("sequential")) is not False, -1)
-    terms = _Terms(element, element.get("id") or "", value, first.get("role"), second.get("role"))
+    terms = _ColocationSettings(element, element.get("id") or "", value, first.get("role"), second.get("role"))
     for dependent in dependents:
         for primary in primaries:
             _add(ws, terms, dependent, primary, dependent)
@@ -163,7 +167,7 @@ def _refs(ws: WorkingSet, element: _Element, resource_set: _Element, sequential:
     for name in names:
         rsc = find_constraint_resource(ws, name)
         if rsc is None:
-            unknown_resource(ws, element, name)
+            report_unknown_resource(ws, element, name)
             continue
         found.append(rsc)
     return found

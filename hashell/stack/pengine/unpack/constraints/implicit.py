@@ -33,16 +33,16 @@ def add_internal_constraints(ws: WorkingSet) -> None:
 
 def _add(ws: WorkingSet, rsc: Resource) -> None:
     if rsc.variant == Variant.PRIMITIVE:
-        _primitive(ws, rsc)
+        _add_primitive_constraints(ws, rsc)
     elif rsc.variant == Variant.GROUP:
-        _group(ws, rsc)
+        _add_group_constraints(ws, rsc)
     elif rsc.variant == Variant.CLONE:
-        _clone(ws, rsc)
+        _add_clone_constraints(ws, rsc)
     else:
-        _bundle(ws, rsc)
+        _add_bundle_constraints(ws, rsc)
 
 
-def _primitive(ws: WorkingSet, rsc: Resource) -> None:
+def _add_primitive_constraints(ws: WorkingSet, rsc: Resource) -> None:
     if not rsc.managed:
         return
     order_tasks(ws, rsc, "stop", rsc, "start", Rel.ORDERED | Rel.FIRST_IMPLIES_THEN | Rel.INTERMEDIATE_STOP)
@@ -52,24 +52,24 @@ def _primitive(ws: WorkingSet, rsc: Resource) -> None:
     order_tasks(ws, rsc, "lrm_delete", rsc, "monitor", Rel.IF_ON_SAME_NODE | Rel.THEN_CANCELS_FIRST)
     if not rsc.fence_device and ws.enable_unfencing and rsc.needs_unfencing:
         for node in sorted_by_name(entry.node for entry in rsc.allowed_nodes.values()):
-            _around_unfencing(ws, rsc, fencing_op(ws, node, "on"))
+            _order_around_unfencing(ws, rsc, fencing_op(ws, node, "on"))
     if rsc.utilization and ws.placement_strategy != "default":
-        _free_before_load(ws, rsc)
+        _add_utilization_orderings(ws, rsc)
     if rsc.launcher is not None:
-        _with_launcher(ws, rsc, rsc.launcher)
+        _add_launcher_constraints(ws, rsc, rsc.launcher)
     if rsc.is_remote_connection or rsc.fence_device:
         for entry in rsc.allowed_nodes.values():
             if entry.node.remote is not None:
                 entry.score = -INF
 
 
-def _around_unfencing(ws: WorkingSet, rsc: Resource, unfence: Action) -> None:
+def _order_around_unfencing(ws: WorkingSet, rsc: Resource, unfence: Action) -> None:
     new_ordering(ws, (rsc, "stop"), unfence, Rel.ORDERED | Rel.IF_ON_SAME_NODE)
     flags = Rel.FIRST_IMPLIES_SAME_NODE_THEN | Rel.IF_ON_SAME_NODE
     new_ordering(ws, unfence, (rsc, "start"), flags)
 
 
-def _free_before_load(ws: WorkingSet, rsc: Resource) -> None:
+def _add_utilization_orderings(ws: WorkingSet, rsc: Resource) -> None:
     """Order the stops on a node before starts and migrations to it, so that capacity is freed first."""
     flags = Rel.IF_ON_SAME_NODE_OR_TARGET
     for node in rsc.active_nodes:
@@ -89,7 +89,7 @@ def _load_stopped(ws: WorkingSet, node: Node) -> Action:
     return step
 
 
-def _with_launcher(ws: WorkingSet, rsc: Resource, launcher: Resource) -> None:
+def _add_launcher_constraints(ws: WorkingSet, rsc: Resource, launcher: Resource) -> None:
     """Add the implicit constraints between a launcher and a resource inside it, or its remote connection."""
     bind: Resource | None = None
     if rsc.is_remote_connection:
@@ -113,7 +113,7 @@ def _with_launcher(ws: WorkingSet, rsc: Resource, launcher: Resource) -> None:
     new_colocation(ws, "#resource-with-container", rsc, launcher, score, influence=True)
 
 
-def _group(ws: WorkingSet, group: Resource) -> None:
+def _add_group_constraints(ws: WorkingSet, group: Resource) -> None:
     order_tasks(ws, group, "stop", group, "stopped", Rel.UNRUNNABLE_FIRST_BLOCKS)
     order_tasks(ws, group, "stopped", group, "start", Rel.ORDERED)
     order_tasks(ws, group, "start", group, "running", Rel.UNRUNNABLE_FIRST_BLOCKS)
@@ -168,7 +168,7 @@ def _order_member(
             order_tasks(ws, member, "demote", previous, "demote", Rel.ORDERED)
 
 
-def _clone(ws: WorkingSet, clone: Resource) -> None:
+def _add_clone_constraints(ws: WorkingSet, clone: Resource) -> None:
     order_tasks(ws, clone, "stopped", clone, "start", Rel.ORDERED)
     order_tasks(ws, clone, "start", clone, "running", Rel.UNRUNNABLE_FIRST_BLOCKS)
     order_tasks(ws, clone, "stop", clone, "stopped", Rel.UNRUNNABLE_FIRST_BLOCKS)
@@ -189,10 +189,10 @@ def _clone(ws: WorkingSet, clone: Resource) -> None:
                 order_tasks(ws, instance, "start", later, "start", Rel.ORDERED)
                 order_tasks(ws, later, "stop", instance, "stop", Rel.ORDERED)
     if clone.promotable:
-        _promotable(ws, clone, ordered)
+        _add_promotable_constraints(ws, clone, ordered)
 
 
-def _promotable(ws: WorkingSet, clone: Resource, ordered: bool) -> None:
+def _add_promotable_constraints(ws: WorkingSet, clone: Resource, ordered: bool) -> None:
     add_restart_orderings(ws, clone)
     previous: Resource | None = None
     for instance in clone.children:
@@ -222,7 +222,7 @@ def add_restart_orderings(ws: WorkingSet, rsc: Resource) -> None:
         order_tasks(ws, rsc, first, rsc, then, Rel.ORDERED)
 
 
-def _bundle(ws: WorkingSet, bundle: Resource) -> None:
+def _add_bundle_constraints(ws: WorkingSet, bundle: Resource) -> None:
     graphed = Rel.THEN_IMPLIES_FIRST_GRAPHED
     post = Rel.FIRST_IMPLIES_THEN_GRAPHED
     for replica in bundle.bundle.replicas:

@@ -18,8 +18,8 @@ from hashell.stack.pengine.unpack.constraints.names import (
     expand_set_tags,
     expand_sides,
     find_constraint_resource,
+    report_unknown_resource,
     resource_sets,
-    unknown_resource,
 )
 from hashell.stack.pengine.unpack.resources.lookup import dereference
 
@@ -44,7 +44,7 @@ def unpack_location(ws: WorkingSet, element: _Element) -> None:
             for ref in resource_set.iterchildren("resource_ref"):
                 rsc = find_constraint_resource(ws, ref.get("id"))
                 if rsc is None:
-                    unknown_resource(ws, element, ref.get("id"))
+                    report_unknown_resource(ws, element, ref.get("id"))
                     return
                 _unpack(ws, element, rsc, resource_set.get("role"), resource_set.get("score"))
         return
@@ -52,7 +52,7 @@ def unpack_location(ws: WorkingSet, element: _Element) -> None:
     if id is not None:
         rsc_or_none = find_constraint_resource(ws, id)
         if rsc_or_none is None:
-            unknown_resource(ws, element, id)
+            report_unknown_resource(ws, element, id)
         else:
             _unpack(ws, element, rsc_or_none, None, None)
     pattern = expanded.get("rsc-pattern")
@@ -63,7 +63,7 @@ def unpack_location(ws: WorkingSet, element: _Element) -> None:
 def _unpack_pattern(ws: WorkingSet, element: _Element, pattern: str) -> None:
     inverted = pattern.startswith("!")
     try:
-        regex = patterns.extended(pattern[1:] if inverted else pattern)
+        regex = patterns.compile_posix(pattern[1:] if inverted else pattern)
     except patterns.PatternError as error:
         config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{pattern}': {error}")
         return

@@ -79,23 +79,23 @@ def find_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, Side]) -> t
     one, two = (find_constraint_resource(ws, name) for name in names)
     for rsc, name in zip((one, two), names):
         if rsc is None:
-            unknown_resource(ws, element, name)
+            report_unknown_resource(ws, element, name)
     return (one, two) if one is not None and two is not None else None
 
 
-def set_resources(ws: WorkingSet, resource_set: _Element) -> list[Resource] | None:
+def resources_in_set(ws: WorkingSet, resource_set: _Element) -> list[Resource] | None:
     """Return a set's resources. Report an error and return None if any does not exist."""
     members = []
     for ref in resource_set.iterchildren("resource_ref"):
         rsc = find_constraint_resource(ws, ref.get("id"))
         if rsc is None:
-            unknown_resource(ws, resource_set, ref.get("id"))
+            report_unknown_resource(ws, resource_set, ref.get("id"))
             return None
         members.append(rsc)
     return members
 
 
-def unknown_resource(ws: WorkingSet, element: _Element, id: str | None) -> None:
+def report_unknown_resource(ws: WorkingSet, element: _Element, id: str | None) -> None:
     config_error(ws, "constraint", element, id=element.get("id") or "", value=f"there is no resource '{id}'")
 
 
@@ -120,7 +120,7 @@ def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
             members = tag_members(ws, id)
             if members is None:
                 if find_constraint_resource(ws, id) is None:
-                    unknown_resource(ws, element, id)
+                    report_unknown_resource(ws, element, id)
                     return element
                 continue
             added = [etree.Element("resource_ref", id=member) for member in members if member not in (id, *within)]
@@ -141,7 +141,7 @@ def expand_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> 
     for side in sides:
         id = element.get(side.attribute)
         if id is not None and not is_known(ws, id):
-            unknown_resource(ws, element, id)
+            report_unknown_resource(ws, element, id)
             return None
         members.append(tag_members(ws, id))
     if all(each is None for each in members):

@@ -13,7 +13,13 @@ from hashell.stack.pengine.create.orderings import Operation, new_ordering, orde
 from hashell.stack.pengine.create.singletons import pseudo_singleton
 from hashell.stack.pengine.kinds import OrderKind, Rel, Variant
 from hashell.stack.pengine.messages import config_error, config_warning
-from hashell.stack.pengine.unpack.constraints.names import Side, expand_tags, find_sides, resource_sets, set_resources
+from hashell.stack.pengine.unpack.constraints.names import (
+    Side,
+    expand_tags,
+    find_sides,
+    resource_sets,
+    resources_in_set,
+)
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -53,13 +59,13 @@ def unpack_ordering(ws: WorkingSet, element: _Element) -> None:
         return
     last: _Element | None = None
     for resource_set in resource_sets(ws, expanded):
-        if not _within_set(ws, resource_set, kind, element.get("symmetrical")):
+        if not _order_within_set(ws, resource_set, kind, element.get("symmetrical")):
             return
         if last is not None:
-            if not _between_sets(ws, last, resource_set, kind, symmetry):
+            if not _order_sets(ws, last, resource_set, kind, symmetry):
                 return
             if symmetry == SYMMETRIC:
-                _between_sets(ws, resource_set, last, kind, INVERTED)
+                _order_sets(ws, resource_set, last, kind, INVERTED)
         last = resource_set
 
 
@@ -109,7 +115,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
     first_task = element.get("first-action") or "start"
     then_task = element.get("then-action") or first_task
     flags = _flags(kind, first_task, symmetry)
-    minimum = _minimum(element, first)
+    minimum = _minimum_instances(element, first)
     if minimum > 0:
         instances = [(instance, first_task) for instance in first.children]
         _order_gate(ws, f"clone-one-or-more:{element.get('id')}", minimum, instances, [(then, then_task)], flags)
@@ -124,7 +130,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
     order_tasks(ws, then, then_inverse, first, first_inverse, _flags(kind, first_inverse, INVERTED))
 
 
-def _minimum(element: _Element, first: Resource) -> int:
+def _minimum_instances(element: _Element, first: Resource) -> int:
     """Return how many instances of `first` must be runnable (`clone-min` or `require-all`), or 0 for all."""
     if first.variant != Variant.CLONE:
         return 0
@@ -147,7 +153,7 @@ def _order_gate(
         new_ordering(ws, gate, then, flags | Rel.UNRUNNABLE_FIRST_BLOCKS)
 
 
-def _within_set(ws: WorkingSet, resource_set: _Element, parent_kind: str, parent_symmetrical: str | None) -> bool:
+def _order_within_set(ws: WorkingSet, resource_set: _Element, parent_kind: str, parent_symmetrical: str | None) -> bool:
     kind = _kind(ws, resource_set) if resource_set.get("kind") is not None else parent_kind
     symmetry_kind = _kind(ws, resource_set) if resource_set.get("score") is not None else kind
     task = resource_set.get("action") or "start"
@@ -155,7 +161,7 @@ def _within_set(ws: WorkingSet, resource_set: _Element, parent_kind: str, parent
     sequential = sequential_text is None or is_true(sequential_text)
     symmetry = _symmetry(ws, resource_set, symmetry_kind, parent_symmetrical)
     flags = _flags(kind, task, symmetry)
-    members = set_resources(ws, resource_set)
+    members = resources_in_set(ws, resource_set)
     if members is None:
         return False
     if len(members) < 2:
@@ -177,7 +183,7 @@ def _within_set(ws: WorkingSet, resource_set: _Element, parent_kind: str, parent
     return True
 
 
-def _between_sets(ws: WorkingSet, set1: _Element, set2: _Element, kind: str, symmetry: str) -> bool:
+def _order_sets(ws: WorkingSet, set1: _Element, set2: _Element, kind: str, symmetry: str) -> bool:
     task1, task2 = set1.get("action") or "start", set2.get("action") or "start"
     if symmetry == INVERTED:
         inverse1, inverse2 = _INVERSE.get(task1.lower()), _INVERSE.get(task2.lower())
@@ -186,7 +192,7 @@ def _between_sets(ws: WorkingSet, set1: _Element, set2: _Element, kind: str, sym
         task1, task2 = inverse1, inverse2
     require_all = boolean(set1.get("require-all")) is not False or task1 in ("stop", "demote")
     flags = _flags(kind, task1, symmetry)
-    first, second = set_resources(ws, set1), set_resources(ws, set2)
+    first, second = resources_in_set(ws, set1), resources_in_set(ws, set2)
     if first is None or second is None:
         return False
     if not require_all:

@@ -17,8 +17,8 @@ from hashell.stack.pengine.unpack.constraints.names import (
     constraint_role,
     expand_tags,
     find_constraint_resource,
+    report_unknown_resource,
     resource_sets,
-    unknown_resource,
 )
 from hashell.stack.pengine.unpack.locations import resource_location
 
@@ -45,18 +45,20 @@ def unpack_ticket(ws: WorkingSet, element: _Element) -> None:
             for ref in resource_set.iterchildren("resource_ref"):
                 rsc = find_constraint_resource(ws, ref.get("id"))
                 if rsc is None:
-                    unknown_resource(ws, element, ref.get("id"))
+                    report_unknown_resource(ws, element, ref.get("id"))
                     return
-                _new(ws, element, resource_set.get("id") or "", ticket, rsc, resource_set.get("role"))
+                _add_ticket_constraint(ws, element, resource_set.get("id") or "", ticket, rsc, resource_set.get("role"))
         return
     found = find_constraint_resource(ws, expanded.get("rsc"))
     if found is None:
-        unknown_resource(ws, element, expanded.get("rsc"))
+        report_unknown_resource(ws, element, expanded.get("rsc"))
         return
-    _new(ws, element, element.get("id") or "", ticket, found, expanded.get("rsc-role"))
+    _add_ticket_constraint(ws, element, element.get("id") or "", ticket, found, expanded.get("rsc-role"))
 
 
-def _new(ws: WorkingSet, element: _Element, id: str, ticket: Ticket, rsc: Resource, role_text: str | None) -> None:
+def _add_ticket_constraint(
+    ws: WorkingSet, element: _Element, id: str, ticket: Ticket, rsc: Resource, role_text: str | None
+) -> None:
     role = constraint_role(ws, element, role_text)
     if role is None:
         return

@@ -14,7 +14,7 @@ from hashell.stack.pengine.create.fencing import trigger_unfencing
 from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.kinds import Act, DigestResult, Rel, Variant
 from hashell.stack.pengine.ledger import Kind
-from hashell.stack.pengine.nodes import node_ok
+from hashell.stack.pengine.nodes import is_node_available
 from hashell.stack.pengine.operations.configured import find_op
 from hashell.stack.pengine.operations.digests import DigestData, needs_address, operation_digests
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range, sorted_entries
@@ -42,7 +42,7 @@ def check_definitions(ws: WorkingSet) -> None:
             if rsc.history_id is not None and rsc.history_id != rsc.id:
                 by_id.setdefault(rsc.history_id, []).append(rsc)
     for node in ws.nodes:
-        if not node.maintenance and not node_ok(node):
+        if not node.maintenance and not is_node_available(node):
             continue
         for state in states.get(node.name, ()):
             for history in state.iter("lrm_resource"):
@@ -204,7 +204,7 @@ def parameters_changed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
     return _compare_digests(ws, rsc, entry, node).result not in (DigestResult.UNKNOWN, DigestResult.MATCH)
 
 
-def forget_if_redefined(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
+def clear_failcount_if_changed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
     """Schedule clearing of the resource's fail count on the node if the operation's parameters have changed."""
     if parameters_changed(ws, rsc, node, entry):
         clear_failcount_op(ws, rsc, node)

@@ -32,8 +32,8 @@ def failcount(
 
     With `effective`, an expired count is 0. With `launched`, failures of the resources it launches are included.
     """
-    count, last = _recorded(ws, node, rsc)
-    if count > 0 and rsc.failure_expiration_ms > 0 and _blocks(ws, node, rsc, entry):
+    count, last = _read_fail_attributes(ws, node, rsc)
+    if count > 0 and rsc.failure_expiration_ms > 0 and _has_blocking_failure(ws, node, rsc, entry):
         rsc.failure_expiration_ms = 0
         config_warning(ws, "option", rsc.xml, id=rsc.id, name="failure-timeout with on-fail=block", value="")
     if (
@@ -52,7 +52,7 @@ def failcount(
     return count, last if count > 0 else 0
 
 
-def _recorded(ws: WorkingSet, node: Node, rsc: Resource) -> tuple[int, int]:
+def _read_fail_attributes(ws: WorkingSet, node: Node, rsc: Resource) -> tuple[int, int]:
     cache: dict[Node, dict[str, str]] = ws.caches.setdefault("fail_attributes", {})
     attrs = cache.get(node)
     if attrs is None:
@@ -81,7 +81,7 @@ def _recorded(ws: WorkingSet, node: Node, rsc: Resource) -> tuple[int, int]:
     return count, last
 
 
-def _blocks(ws: WorkingSet, node: Node, rsc: Resource, entry: Entry | None) -> bool:
+def _has_blocking_failure(ws: WorkingSet, node: Node, rsc: Resource, entry: Entry | None) -> bool:
     """Return whether the resource has a recorded failure of an operation with `on-fail=block`."""
     base = base_name(rsc.id)
     ops = [op for primitive in _primitives(ws, base) for op in primitive.iter("op") if op.get("on-fail") == "block"]

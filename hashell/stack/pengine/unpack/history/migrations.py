@@ -76,7 +76,7 @@ def _unknown_on(ws: WorkingSet, rsc: Resource, node_name: str) -> bool:
     return not any(entry.xml.get("rc-code") != str(OcfCode.UNKNOWN) for entry in _entries_on(ws, rsc, node_name))
 
 
-def _ends(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
+def _migration_nodes(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
     """Return a migration's (source, target) node names, or None if one is missing or the `own` side is not `node`."""
     source, target = entry.xml.get("migrate_source"), entry.xml.get("migrate_target")
     if not source or not target:
@@ -87,7 +87,7 @@ def _ends(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
 
 def migrate_to_success(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
     """Handle a successful `migrate_to`, using the target's history to determine where the resource is active."""
-    ends = _ends(node, entry, "source")
+    ends = _migration_nodes(node, entry, "source")
     if ends is None:
         return
     source, target = ends
@@ -133,7 +133,7 @@ def migrate_to_success(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
 
 def migrate_to_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
     """Handle a failed `migrate_to`, after which the resource may be active on both source and target."""
-    ends = _ends(node, entry, "source")
+    ends = _migration_nodes(node, entry, "source")
     if ends is None:
         return
     source, target = ends
@@ -149,7 +149,7 @@ def migrate_to_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
 
 def migrate_from_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
     """Handle a failed `migrate_from`, after which the resource may still be active on the source."""
-    ends = _ends(node, entry, "target")
+    ends = _migration_nodes(node, entry, "target")
     if ends is None:
         return
     source, target = ends

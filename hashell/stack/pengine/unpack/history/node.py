@@ -72,7 +72,7 @@ def _unpack_lrm_resource(ws: WorkingSet, node: Node, element: _Element) -> Resou
     if rsc is None:
         if not entries:
             return None
-        rsc = _orphan(ws, node, id, element)
+        rsc = _create_orphan(ws, node, id, element)
         if rsc is None:
             return None
     if ws.shutdown_lock:
@@ -153,7 +153,7 @@ def _member(instance: Resource, base: str) -> Resource | None:
     return next((r for r in instance.walk() if r.id == base or r.xml.get("id") == base), None)
 
 
-def _place(instance: Resource) -> Node | None:
+def _first_active_node(instance: Resource) -> Node | None:
     """Return the first node where the instance is active or pending. Hot path: called for every node and instance."""
     if instance.children:
         return next(iter(location_nodes(instance, ACTIVE | PENDING)), None)
@@ -164,7 +164,7 @@ def _anonymous_instance(ws: WorkingSet, node: Node, clone: Resource, base: str) 
     found = inactive = None
     skip_inactive = False
     for instance in clone.children:
-        place = _place(instance)
+        place = _first_active_node(instance)
         if place is not None:
             if place is node:
                 found = _member(instance, base)
@@ -196,7 +196,7 @@ def _anonymous_instance(ws: WorkingSet, node: Node, clone: Resource, base: str) 
     return found
 
 
-def _orphan(ws: WorkingSet, node: Node, id: str, element: _Element) -> Resource | None:
+def _create_orphan(ws: WorkingSet, node: Node, id: str, element: _Element) -> Resource | None:
     """Create an orphan resource for a history entry whose resource is no longer configured."""
     xml = etree.Element("primitive")
     for name, value in element.items():

@@ -17,7 +17,7 @@ from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.configured import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.operations.digests import needs_address
-from hashell.stack.pengine.unpack.history.definitions import forget_if_redefined, parameters_changed
+from hashell.stack.pengine.unpack.history.definitions import clear_failcount_if_changed, parameters_changed
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.history.migrations import migrate_from_failure, migrate_to_failure, migrate_to_success
 from hashell.stack.pengine.unpack.locations import ban_everywhere, resource_location
@@ -55,7 +55,7 @@ def unpack_entry(history: History, entry: Entry) -> None:
     if not entry.usable():
         config_error(ws, "history", entry.xml, id=entry.id, value=node.name)
         return
-    expired = _expired(history, entry)
+    expired = _check_expiry(history, entry)
     old_rc = entry.rc
     _remap(history, entry, expired)
     masked = not rsc.is_bundled() and entry.is_masked_probe()
@@ -75,10 +75,10 @@ def unpack_entry(history: History, entry: Entry) -> None:
         _record_failed(ws, rsc, node, entry)
         resource_location(ws, rsc if rsc.unique else rsc.top(), node, -INF, cause=Kind.FAILURE_BAN, id=entry.id)
         return
-    _decide(history, entry)
+    _apply_result(history, entry)
 
 
-def _decide(history: History, entry: Entry) -> None:
+def _apply_result(history: History, entry: Entry) -> None:
     ws, rsc, node = history.ws, history.rsc, history.node
     parent = rsc if rsc.unique else rsc.top()
     if entry.status == ExecStatus.PENDING:
@@ -121,7 +121,7 @@ def _failure_handling(history: History, entry: Entry) -> tuple[int, int]:
     return on_fail, role_after_failure(rsc, entry.task, on_fail)
 
 
-def _expired(history: History, entry: Entry) -> bool:
+def _check_expiry(history: History, entry: Entry) -> bool:
     """Return whether the entry has outlived `failure-timeout` (section 12.2).
 
     Also schedule clearing of the fail count if it has expired or the failed operation's parameters have changed.
@@ -151,7 +151,7 @@ def _expired(history: History, entry: Entry) -> bool:
             clear = True
     if not expired and last_failure and entry.task in ("start", "monitor"):
         if needs_address(ws, rsc) and rsc.is_bundled():
-            ws.deferred_checks.append(partial(forget_if_redefined, ws, rsc, node, entry))
+            ws.deferred_checks.append(partial(clear_failcount_if_changed, ws, rsc, node, entry))
         elif parameters_changed(ws, rsc, node, entry):
             clear = True
     if clear:

@@ -41,7 +41,7 @@ class Mount(NamedTuple):
     subdir: bool = False  # each container gets its own subdirectory of the source
 
 
-class Launch:
+class ContainerSettings:
     """The container, network and storage settings of one bundle."""
 
     def __init__(self, prefix: str, agent: str) -> None:
@@ -68,10 +68,10 @@ def unpack_bundle(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
     if container is None:
         return False
     rsc.bundle = BundleData(container.get("image"))
-    launch = Launch(rsc.id, str(container.tag))
-    _container(ws, rsc, launch, container)
-    _network(ws, rsc, launch, rsc.xml.find("network"))
-    needs_log = _storage(launch, rsc.xml.find("storage"))
+    launch = ContainerSettings(rsc.id, str(container.tag))
+    _unpack_container(ws, rsc, launch, container)
+    _unpack_network(ws, rsc, launch, rsc.xml.find("network"))
+    needs_log = _unpack_storage(launch, rsc.xml.find("storage"))
     primitive = rsc.xml.find("primitive")
     if primitive is not None:
         if not _implicit_clone(ws, rsc, launch, primitive, unpack):
@@ -88,7 +88,7 @@ def unpack_bundle(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
     return True
 
 
-def _container(ws: WorkingSet, rsc: Resource, launch: Launch, container: _Element) -> None:
+def _unpack_container(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, container: _Element) -> None:
     launch.promoted_max = min_integer(container.get("promoted-max"), 0)
     replicas = container.get("replicas")
     if replicas is None and launch.promoted_max > 0:
@@ -104,7 +104,7 @@ def _container(ws: WorkingSet, rsc: Resource, launch: Launch, container: _Elemen
     launch.container_network = container.get("network")
 
 
-def _network(ws: WorkingSet, rsc: Resource, launch: Launch, network: _Element | None) -> None:
+def _unpack_network(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, network: _Element | None) -> None:
     if network is None:
         return
     launch.ip_range_start = network.get("ip-range-start")
@@ -123,7 +123,7 @@ def _network(ws: WorkingSet, rsc: Resource, launch: Launch, network: _Element | 
             config_error(ws, "resource", mapping, id=rsc.id, value="port-mapping without port or range")
 
 
-def _storage(launch: Launch, storage: _Element | None) -> bool:
+def _unpack_storage(launch: ContainerSettings, storage: _Element | None) -> bool:
     """Parse the storage mappings. Return whether the default /var/log mount is still needed."""
     needs_log = True
     if storage is None:
@@ -140,7 +140,9 @@ def _storage(launch: Launch, storage: _Element | None) -> bool:
     return needs_log
 
 
-def _implicit_clone(ws: WorkingSet, rsc: Resource, launch: Launch, primitive: _Element, unpack: Unpack) -> bool:
+def _implicit_clone(
+    ws: WorkingSet, rsc: Resource, launch: ContainerSettings, primitive: _Element, unpack: Unpack
+) -> bool:
     if launch.ip_range_start is None:
         if launch.control_port is None:
             return False
@@ -175,7 +177,7 @@ def _implicit_clone(ws: WorkingSet, rsc: Resource, launch: Launch, primitive: _E
     return True
 
 
-def _implicit_mounts(launch: Launch, needs_log: bool) -> None:
+def _implicit_mounts(launch: ContainerSettings, needs_log: bool) -> None:
     launch.mounts.append(Mount("/etc/pacemaker/authkey", "/etc/pacemaker/authkey"))
     if needs_log:
         launch.mounts.append(Mount("/var/log/pacemaker/bundles", "/var/log", None, True))
@@ -183,7 +185,7 @@ def _implicit_mounts(launch: Launch, needs_log: bool) -> None:
     launch.ports.append(Port(port, port))
 
 
-def _new_replica(launch: Launch, offset: int, child: Resource | None) -> Replica:
+def _new_replica(launch: ContainerSettings, offset: int, child: Resource | None) -> Replica:
     """Create a replica with the next IP address in the range, and add it to the containers' host entries."""
     replica = Replica(offset, child)
     if launch.ip_range_start is not None:
@@ -209,11 +211,11 @@ def _next_ip(last: str) -> str | None:
     return f"{first}.{second}.{third}.{fourth + 1}"
 
 
-def _sanitized(id: str) -> str:
+def _sanitize_id(id: str) -> str:
     return id.replace(":", ".").replace("#", ".")
 
 
-def _unpack_replica(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Replica, unpack: Unpack) -> bool:
+def _unpack_replica(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, replica: Replica, unpack: Unpack) -> bool:
     container = unpack(ws, _container_xml(launch, replica, rsc.bundle.image), rsc)
     if container is None:
         return False
@@ -227,7 +229,7 @@ def _unpack_replica(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Repl
         rsc.children.append(replica.ip)
     child = replica.child
     if child is not None:
-        if not _connect(ws, rsc, launch, replica, child, unpack):
+        if not _create_connection(ws, rsc, launch, replica, child, unpack):
             return False
         if replica.ipaddr is not None:
             child.meta["external-ip"] = replica.ipaddr
@@ -235,8 +237,8 @@ def _unpack_replica(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Repl
     return True
 
 
-def _ip_xml(launch: Launch, replica: Replica) -> _Element:
-    id = _sanitized(f"{launch.prefix}-ip-{replica.ipaddr}")
+def _ip_xml(launch: ContainerSettings, replica: Replica) -> _Element:
+    id = _sanitize_id(f"{launch.prefix}-ip-{replica.ipaddr}")
     xml = _primitive(id, "heartbeat", "IPaddr2")
     pairs: list[tuple[str, str | None]] = [
         ("ip", replica.ipaddr),
@@ -256,8 +258,8 @@ def _primitive(id: str, provider: str, type: str) -> _Element:
     return xml
 
 
-def _container_xml(launch: Launch, replica: Replica, image: str | None) -> _Element:
-    id = _sanitized(f"{launch.prefix}-{launch.agent}-{replica.offset}")
+def _container_xml(launch: ContainerSettings, replica: Replica, image: str | None) -> _Element:
+    id = _sanitize_id(f"{launch.prefix}-{launch.agent}-{replica.offset}")
     xml = _primitive(id, "heartbeat", launch.agent)
     command = launch.container_command
     if replica.child is not None:
@@ -278,7 +280,7 @@ def _container_xml(launch: Launch, replica: Replica, image: str | None) -> _Elem
     return xml
 
 
-def _run_options(launch: Launch, replica: Replica, host: str) -> str:
+def _run_options(launch: ContainerSettings, replica: Replica, host: str) -> str:
     text = " --restart=no" if launch.agent == "docker" else ""
     if launch.ip_range_start is not None:
         text += f" -h {host}"
@@ -299,7 +301,9 @@ def _run_options(launch: Launch, replica: Replica, host: str) -> str:
     return f"{text} {launch.container_host_options}"
 
 
-def _connect(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Replica, child: Resource, unpack: Unpack) -> bool:
+def _create_connection(
+    ws: WorkingSet, rsc: Resource, launch: ContainerSettings, replica: Replica, child: Resource, unpack: Unpack
+) -> bool:
     """Create a replica's remote connection and bundle node. Return False on failure."""
     id = f"{launch.prefix}-{replica.offset}"
     if find_resource(ws, id) is not None:

@@ -24,7 +24,7 @@ from hashell.stack.pengine.unpack.resources.connections import is_remote_primiti
 from hashell.stack.pengine.unpack.resources.groups import unpack_group
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource, register
 from hashell.stack.pengine.unpack.resources.templates import expand_template
-from hashell.stack.pengine.unpack.sections import identified, only
+from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.workingset import IdRef, WorkingSet
 
 if TYPE_CHECKING:
@@ -54,11 +54,11 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
         rsc.orig_xml = element
     operations = xml.find("operations")
     rsc.ops_xml = dereference(ws, operations, "operations") if operations is not None else None
-    _meta(ws, rsc)
+    _unpack_meta(ws, rsc)
     if instance is not None:
         rsc.meta["clone"] = instance
-    _flags(ws, rsc)
-    _policies(ws, rsc)
+    _unpack_flags(ws, rsc)
+    _unpack_policies(ws, rsc)
     apply_target_role(ws, rsc)
     if not _unpack_variant(ws, rsc):
         config_error(ws, "resource", element, id=rsc.id, value="its contents are missing or unsupported")
@@ -73,7 +73,7 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
     return rsc
 
 
-def _meta(ws: WorkingSet, rsc: Resource) -> None:
+def _unpack_meta(ws: WorkingSet, rsc: Resource) -> None:
     """Fill `rsc.meta` from, in order of precedence: its own XML, its ancestors' XML, rsc_defaults, `parent.meta`."""
     meta = rsc.meta
     for name, value in rsc.xml.items():
@@ -104,7 +104,7 @@ def _record_template_use(ws: WorkingSet, template: str, id: str) -> None:
     ref.add(id)
 
 
-def _flags(ws: WorkingSet, rsc: Resource) -> None:
+def _unpack_flags(ws: WorkingSet, rsc: Resource) -> None:
     meta = rsc.meta
     rsc.managed = not ws.in_maintenance
     rsc.priority = score(meta.get("priority"), 0, ws.health_scores)
@@ -132,7 +132,7 @@ def _flags(ws: WorkingSet, rsc: Resource) -> None:
         rsc.unique = True
 
 
-def _policies(ws: WorkingSet, rsc: Resource) -> None:
+def _unpack_policies(ws: WorkingSet, rsc: Resource) -> None:
     meta, health = rsc.meta, ws.health_scores
     multiple = (meta.get("multiple-active") or MultiplyActive.RESTART).lower()
     if multiple in _MULTIPLY_ACTIVE:
@@ -153,7 +153,7 @@ def _policies(ws: WorkingSet, rsc: Resource) -> None:
     if rsc.agent_class().lower() == "stonith":
         ws.have_fencing = True
         rsc.fence_device = True
-    _requires(ws, rsc)
+    _unpack_requires(ws, rsc)
     rsc.failure_expiration_ms = interval_ms(meta.get("failure-timeout"))
     if rsc.is_remote_connection and "container" not in meta:
         reconnect = parameters(ws, rsc, None).get("reconnect_interval")
@@ -161,7 +161,7 @@ def _policies(ws: WorkingSet, rsc: Resource) -> None:
             rsc.remote_reconnect_ms = rsc.failure_expiration_ms = interval_ms(reconnect)
 
 
-def _requires(ws: WorkingSet, rsc: Resource) -> None:
+def _unpack_requires(ws: WorkingSet, rsc: Resource) -> None:
     text = rsc.meta.get("requires")
     value = (text or "").lower()
     if value not in ("nothing", "quorum", "fencing", "unfencing"):
@@ -281,7 +281,7 @@ def link_remote(ws: WorkingSet, rsc: Resource) -> None:
 
 def unpack_tags(ws: WorkingSet) -> None:
     """Parse the tags and their member ids, without checking that the members exist."""
-    for id, element in identified(ws, only(ws.cib, "tags"), "tag"):
+    for id, element in iter_children_with_id(ws, find_unique_element(ws.cib, "tags"), "tag"):
         tag = ws.tags.setdefault(id, IdRef(id))
         for ref in element.iterchildren("obj_ref"):
             name = ref.get("id")

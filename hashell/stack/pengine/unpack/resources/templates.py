@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query.operations import inherited_operations
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.unpack.sections import only
+from hashell.stack.pengine.unpack.sections import find_unique_element
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -21,7 +21,7 @@ def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:
     if name is None:
         return element
     template = None
-    resources = only(ws.cib, "resources")
+    resources = find_unique_element(ws.cib, "resources")
     if name != id and resources is not None:
         template = next((t for t in resources.iterchildren("template") if t.get("id") == name), None)
     if template is None:

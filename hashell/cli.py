@@ -9,7 +9,7 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from hashell.model.terminaltext import sanitize_stream
+from hashell.model.text.terminal import sanitize_stream
 from hashell.shell.commandline import parse_options, usage_error
 from hashell.shell.programs import PROGRAMS, run_program
 from hashell.stack.interpreter import python_command, sanitize_path
@@ -101,11 +101,11 @@ def _main(arguments: list[str]) -> int:
 
         return print_commands()
     if arguments[:1] == ["_means"]:
-        from hashell.shell.meaning import print_classification
+        from hashell.shell.classification import print_classification
 
         return print_classification(arguments[1:])
     if arguments[:1] == ["_rehearse"]:
-        from hashell.shell.rehearsal import enter_sandbox
+        from hashell.shell.dry_run import enter_sandbox
 
         if code := enter_sandbox(arguments[1:]):
             return code

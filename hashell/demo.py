@@ -30,8 +30,8 @@ from hashell.authoring.examples import EXAMPLES
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.ra import bundled
 from hashell.settings import embedded_dir
 from hashell.stack.embedded import EmbeddedCluster

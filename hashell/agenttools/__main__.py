@@ -11,9 +11,9 @@ import sys
 from collections.abc import Sequence
 
 from hashell.agenttools.errors import ToolError, exit_code_for
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.document import rc_text
 from hashell.model.diagnostics import HashellError
-from hashell.model.document import rc_text
+from hashell.model.exit_codes import ExitCode
 from hashell.ra.bundled import TOOLS
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError

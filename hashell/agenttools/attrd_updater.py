@@ -8,7 +8,7 @@ import sys
 from hashell.agenttools.nodes import LOCAL_NAMES, attribute_target
 from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 

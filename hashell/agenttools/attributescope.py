@@ -7,8 +7,8 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.agenttools.nodes import Node
-from hashell.model.ids import sanitize_nvpair_id
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.ids import sanitize_nvpair_id
 
 NODE_SECTIONS = ("nodes", "status")
 SECTIONS = (*NODE_SECTIONS, "crm_config", "rsc_defaults", "op_defaults")

@@ -14,9 +14,9 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.xmlio import read_xml
 from hashell.atomicfile import write_atomically
 from hashell.client.source import FileSource, LiveSource, Source, find_source
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption, Rc, move_to_new_document
-from hashell.model.xmltext import pretty
+from hashell.model.cib.document import CallOption, Rc, move_to_new_document
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 

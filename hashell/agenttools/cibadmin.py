@@ -13,10 +13,10 @@ from hashell.agenttools.cibaccess import open_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xmlio import read_xml
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption, Rc, empty_cib, ensure_section, section_path
-from hashell.model.sections import HIGHEST_SCHEMA
-from hashell.model.xmltext import pretty
+from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
+from hashell.model.cib.sections import HIGHEST_SCHEMA
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from hashell.agenttools.options import Options
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CmapClient
 from hashell.stack.wire.corosync.cmap import MAP_ICMAP, MAP_STATS, CmapType, CmapValue

@@ -6,7 +6,7 @@ import asyncio
 import time
 
 from hashell.agenttools.options import Options
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import votequorum
 from hashell.stack.wire.corosync.clients import CfgClient, VotequorumClient

@@ -15,10 +15,10 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
 from hashell.agenttools.xmlio import print_result
 from hashell.client.source import LiveSource
-from hashell.model import patterns
-from hashell.model.clusteroptions import PROPERTIES
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
+from hashell.model.exit_codes import ExitCode
+from hashell.model.options.cluster import PROPERTIES
+from hashell.model.values import patterns
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 

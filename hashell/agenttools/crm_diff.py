@@ -9,10 +9,10 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError, exit_code_for
 from hashell.agenttools.options import Options
 from hashell.agenttools.xmlio import read_xml
-from hashell.model import patchset
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import rc_text
-from hashell.model.xmltext import pretty
+from hashell.model.cib import patchset
+from hashell.model.cib.document import rc_text
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 
 

@@ -18,10 +18,10 @@ from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.durations import milliseconds
-from hashell.model.xmltext import pretty
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
+from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.status.crm_mon.facts import Facts, facts_of, gather
 from hashell.status.crm_mon.options import add_options, display_of

@@ -8,7 +8,7 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name, own_node
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 
 

@@ -13,9 +13,9 @@ import time
 from lxml import etree
 
 from hashell.agenttools.options import Options
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption, Rc
-from hashell.model.values import integer_of
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 

@@ -11,8 +11,8 @@ from hashell.agenttools.cibaccess import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options, duration
-from hashell.model.commandcodes import ExitCode
-from hashell.model.nodekinds import remote_nodes
+from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.status.ring.services import connected

@@ -14,7 +14,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options
 from hashell.client.fencing import FencingEvent
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FencerClient

@@ -12,7 +12,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 
 # ICMP types of the echo request and reply, by address family.
 _TYPES: dict[int, tuple[int, int]] = {socket.AF_INET: (8, 0), socket.AF_INET6: (128, 129)}

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import Rc
+from hashell.model.cib.document import Rc
+from hashell.model.exit_codes import ExitCode
 
 _EXIT_CODES: dict[int, ExitCode] = {
     Rc.EACCES: ExitCode.INSUFFICIENT_PRIV,

@@ -16,9 +16,9 @@ from lxml import etree
 
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
-from hashell.model.coverage.agents import ADDRESSES, Trait, trait_of
-from hashell.model.coverage.overrides import Overrides
 from hashell.model.diagnostics import HashellError
+from hashell.model.lease_policy.agents import ADDRESSES, Trait, trait_of
+from hashell.model.lease_policy.overrides import Overrides
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.settings import NodeSettings

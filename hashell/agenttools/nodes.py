@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.agenttools.cibaccess import CibAccess, find_all, query_all
 from hashell.agenttools.errors import ToolError
-from hashell.model.commandcodes import ExitCode
-from hashell.model.nodekinds import remote_nodes
+from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.exit_codes import ExitCode
 
 LOCAL_NAMES = ("auto", "localhost")
 

@@ -7,10 +7,10 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Any, NoReturn
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.durations import milliseconds
+from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
+from hashell.model.values.durations import milliseconds
 
 #: The release whose tools these replace. Agents choose options by the first line of `--version`.
 PACEMAKER_VERSION = "3.0.0"

@@ -17,8 +17,8 @@ from hashell.agenttools.xmlio import print_result
 from hashell.client.connect import open_cluster
 from hashell.client.fencing import FencingEvent
 from hashell.client.source import LiveSource
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.commandcodes import ExitCode
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption

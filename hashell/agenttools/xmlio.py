@@ -10,9 +10,9 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.agenttools.errors import ToolError
-from hashell.model.commandcodes import ExitCode
-from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
-from hashell.model.xmltext import decompress_cib, parse, pretty
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
+from hashell.model.text.xml_format import decompress_cib, parse, pretty
 from hashell.stack.localfiles import read_file
 
 

@@ -13,11 +13,11 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import cache_dir
 
 if TYPE_CHECKING:
-    from hashell.authoring.nodeagents import NodeAgents
-    from hashell.authoring.nodefiles import NodeFiles
-    from hashell.authoring.nodenetworks import NodeNetworks
+    from hashell.authoring.node_agents import NodeAgents
+    from hashell.authoring.node_files import NodeFiles
+    from hashell.authoring.node_networks import NodeNetworks
     from hashell.client.connection import Connection
-    from hashell.model.agentmeta import AgentMetadata
+    from hashell.model.agent_metadata import AgentMetadata
     from hashell.ra.registry import AgentRegistry
     from hashell.settings import NodeSettings
 
@@ -56,7 +56,7 @@ class ClusterAgents:
     @property
     def registry(self) -> AgentRegistry:
         if self._registry is None:
-            from hashell.authoring.agenttexts import MetadataCache
+            from hashell.authoring.metadata_cache import MetadataCache
             from hashell.ra.registry import AgentRegistry
 
             settings = self._settings()
@@ -161,7 +161,7 @@ class ClusterAgents:
         if cluster is None or not cluster.live:
             return None
         if self._files is None:
-            from hashell.authoring.nodefiles import NodeFiles
+            from hashell.authoring.node_files import NodeFiles
 
             self._files = NodeFiles(self._connection.environ())
         return self._files.has(path, runs)
@@ -171,7 +171,7 @@ class ClusterAgents:
         if cluster is None or not cluster.live:
             return None
         if self._networks is None:
-            from hashell.authoring.nodenetworks import NodeNetworks
+            from hashell.authoring.node_networks import NodeNetworks
 
             self._networks = NodeNetworks(self._connection.environ())
         return self._networks
@@ -195,7 +195,7 @@ class ClusterAgents:
         """Return the lookup for agents on other nodes, or None for a CIB file."""
         cluster = self._connection.opened
         if self._others is None and cluster is not None and cluster.live:
-            from hashell.authoring.nodeagents import NodeAgents
+            from hashell.authoring.node_agents import NodeAgents
 
             self._others = NodeAgents(self._connection.environ(), self._settings().ocf_root)
         return self._others
@@ -229,7 +229,7 @@ def _has_bundled_agents(settings: NodeSettings) -> bool:
         from hashell.ra.systemtools import is_real_tool
 
         return not is_real_tool("pacemakerd")
-    from hashell.stack.supervisor.prepare import foreign_server
+    from hashell.stack.supervisor.startup_checks import foreign_server
 
     return not foreign_server(settings, "cib_ro")
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 
 from hashell.lightclass import dataclass
-from hashell.model.nodekinds import NodeKind, remote_nodes
+from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 
 if TYPE_CHECKING:
     from hashell.grammar.agents import AgentDirectory
@@ -70,7 +70,7 @@ def _specs(cib: Cib) -> list[Candidate]:
 
 
 def _properties(_: Cib) -> list[Candidate]:
-    from hashell.model.clusteroptions import PROPERTIES
+    from hashell.model.options.cluster import PROPERTIES
 
     return [Candidate(name, option.text) for name, option in PROPERTIES.items()]
 

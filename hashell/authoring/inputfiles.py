@@ -7,9 +7,9 @@ import sys
 
 from hashell.authoring.examples import readable_path
 from hashell.client.diagnostics import UnreadableFile
-from hashell.model.decoding import decode_text, encode_text
 from hashell.model.diagnostics import HashellError
-from hashell.model.inputlimits import MAX_LINES, MAX_TEXT_BYTES, OVER_LIMIT, read_stream
+from hashell.model.text.decoding import decode_text, encode_text
+from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES, OVER_LIMIT, read_stream
 from hashell.stack.localfiles import read_file
 
 URL_SCHEMES = ("http://", "https://", "file://")

@@ -19,8 +19,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.grammar.quoting import quote
-from hashell.grammar.valuekinds import KINDS
+from hashell.grammar.checks.value_types import KINDS
+from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass
 
 LIBRARY = Path(__file__).with_name("library")
@@ -120,7 +120,7 @@ class Wizard:
         lines: list[str] = []
         for line in self.text.strip().splitlines():
             lines += _expand_line(line, values)
-        from hashell.grammar.formatter import format_text
+        from hashell.grammar.render.formatter import format_text
 
         return format_text("\n".join(lines) + "\n")
 

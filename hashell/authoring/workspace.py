@@ -13,23 +13,23 @@ from lxml import etree
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
-from hashell.authoring.yielding import revert_resources
+from hashell.authoring.resource_revert import revert_resources
 from hashell.client.diagnostics import Conflict, Note
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, OrderCycle, UnknownNode, UnusableValue
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
-from hashell.model.advice import commands_in
+from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal, merge
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.remedies import commands_in
 from hashell.model.secrets import has_secrets, redact_diff
-from hashell.model.threeway import MergeConflict, are_elements_equal, merge
-from hashell.model.version import CibVersion
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.client.connection import Connection
-    from hashell.grammar.apply import Mode
+    from hashell.grammar.edit.apply import Mode
     from hashell.grammar.tree import Statement
 
 Element = etree._Element
@@ -224,14 +224,14 @@ class Workspace:
 
     def apply(self, statements: Iterable[Statement], mode: Mode) -> None:
         """Apply statements. Raises HashellError with nothing changed."""
-        from hashell.grammar.apply import apply_statements
+        from hashell.grammar.edit.apply import apply_statements
 
         with self.change():
             apply_statements(self.config, statements, mode)
 
     def _warn(self, before: Element) -> None:
         """Warn about errors in the objects that were just changed."""
-        from hashell.grammar.check import check
+        from hashell.grammar.checks.semantic import check
         from hashell.grammar.selection import find_changed_objects
 
         if self._is_restricted_by_acls():
@@ -289,7 +289,7 @@ class Workspace:
 
     def diff_of(self, names: Iterable[str]) -> list[str]:
         """Return redacted diffs of the named objects, each with full context and no hunk headers."""
-        from hashell.authoring.changedlines import changed_lines
+        from hashell.authoring.object_diff import changed_lines
 
         found: list[str] = []
         for name in names:
@@ -313,11 +313,11 @@ class Workspace:
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
             return [], []
-        from hashell.authoring.addresses import check_duplicate_addresses
-        from hashell.authoring.fencing import check_fencing_loss
-        from hashell.grammar.check import check
-        from hashell.grammar.checkfiles import check_files_exist, check_interfaces_exist
-        from hashell.grammar.schema_rules import find_schema_errors
+        from hashell.authoring.duplicate_addresses import check_duplicate_addresses
+        from hashell.authoring.fencing_warnings import check_fencing_loss
+        from hashell.grammar.checks.files import check_files_exist, check_interfaces_exist
+        from hashell.grammar.checks.schema_rules import find_schema_errors
+        from hashell.grammar.checks.semantic import check
         from hashell.grammar.selection import find_changed_objects
 
         elements = self.config.objects() if everything else find_changed_objects(self.config, self.original)
@@ -335,7 +335,7 @@ class Workspace:
 
     def _new_findings_in_unchanged(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
         """Return new findings for unchanged resources whose container or constraints were changed or deleted."""
-        from hashell.grammar.check import check_objects
+        from hashell.grammar.checks.semantic import check_objects
         from hashell.grammar.selection import find_indirectly_affected
 
         beside = find_indirectly_affected(self.config, self.original)
@@ -347,8 +347,8 @@ class Workspace:
 
     def _downgrade_existing_errors(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Downgrade errors that the cluster already has to warnings, so that they do not block other changes."""
-        from hashell.grammar.check import check_value_types
-        from hashell.grammar.checkclones import check_unsafe_clones
+        from hashell.grammar.checks.clones import check_unsafe_clones
+        from hashell.grammar.checks.semantic import check_value_types
 
         if not any(isinstance(f, (UnusableValue, OneNodeOnly)) for f in found):
             return found
@@ -363,7 +363,7 @@ class Workspace:
         A cycle that the cluster already has would block other repairs. A CIB file without node states also accepts
         cycles that the user wrote out, as in crmsh.
         """
-        from hashell.grammar.checkorders import list_order_cycles
+        from hashell.grammar.checks.order_cycles import list_order_cycles
 
         cycles = [f for f in found if isinstance(f, OrderCycle)]
         allowed = list_order_cycles(self.original) if cycles else []
@@ -378,7 +378,7 @@ class Workspace:
 
     def _is_explicit(self, cycle: OrderCycle) -> bool:
         """Return whether the cycle has existed since its constraints were defined, rather than since a later edit."""
-        from hashell.grammar.checkorders import list_order_cycles
+        from hashell.grammar.checks.order_cycles import list_order_cycles
 
         for cib in (self.original, *(Cib(step.root) for step in self._earlier)):
             if all(cib.find(name) is not None for name in cycle.constraints):
@@ -387,7 +387,7 @@ class Workspace:
 
     def _reject_unknown_nodes(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Upgrade new references to unknown nodes to errors, unless they were loaded from a file."""
-        from hashell.grammar.check import check_constraint_nodes
+        from hashell.grammar.checks.semantic import check_constraint_nodes
 
         if not any(isinstance(f, UnknownNode) for f in found):
             return found
@@ -479,7 +479,7 @@ class Workspace:
 
     def _show_conflicts(self, base: Element, mine: Element, current: Element) -> None:
         """Print a diff for each object that was changed both here and by a concurrent commit."""
-        from hashell.authoring.changedlines import changed_lines, statement_lines
+        from hashell.authoring.object_diff import changed_lines, statement_lines
         from hashell.grammar.selection import find_changed_objects
 
         before, ours, theirs = (Configuration(c, self.agents, self.parser) for c in (base, mine, current))
@@ -519,7 +519,7 @@ class Workspace:
         """Check the timeouts if this commit changes any. Other commits must not wait for an sbd disk."""
         from hashell.client.source import LiveSource
         from hashell.model.query import CibQuery
-        from hashell.model.timingchecks import TimingSettings, read_settings
+        from hashell.model.timing_checks import TimingSettings, read_settings
 
         if not isinstance(cluster.source, LiveSource):
             return
@@ -578,7 +578,7 @@ def _as_warning(finding: Diagnostic) -> Diagnostic:
 
 
 def _xml_text(config: Configuration) -> str:
-    from hashell.model.xmltext import pretty
+    from hashell.model.text.xml_format import pretty
 
     return f'<cib validate-with="{config.schema}">\n{pretty(config.configuration)}'
 
@@ -588,6 +588,6 @@ def _canonical_text(config: Configuration) -> bytes:
 
     Canonical XML is needed because other tools write attributes in a different order.
     """
-    from hashell.model.xmltext import canonical
+    from hashell.model.text.xml_format import canonical
 
     return canonical(config.configuration) + config.schema.encode()

@@ -11,8 +11,8 @@ import copy
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.document import CallOption
-from hashell.model.patchset import element_path
+from hashell.model.cib.document import CallOption
+from hashell.model.cib.patchset import element_path
 
 # Elements whose child order matters. A merge can only append children.
 _ORDERED = ("group", "resource_set", "acl_role", "acl_target", "acl_group", "fencing-topology")

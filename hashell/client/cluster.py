@@ -86,7 +86,7 @@ class Cluster(ABC):
         Raises HashellError with Conflict after a concurrent change, or with Refused if the cluster rejects it. Callers
         should normally use `change`, which retries on conflict.
         """
-        from hashell.client.undo.failing import find_prior_failures
+        from hashell.client.undo.prior_failures import find_prior_failures
 
         then = old if not self.live or self.is_newest(old) else await self.newest()  # the status may have changed
         await self._commit(old, new)
@@ -109,7 +109,7 @@ class Cluster(ABC):
         return []
 
     def _count_commit(self, old: etree._Element, new: etree._Element) -> None:
-        from hashell.model.threeway import are_elements_equal
+        from hashell.model.cib.three_way_merge import are_elements_equal
 
         has_same_schema = old.get("validate-with") == new.get("validate-with")
         if not has_same_schema or not are_elements_equal(old.find("configuration"), new.find("configuration")):

@@ -153,7 +153,7 @@ class Connection:
 
     def read_saved_cib(self, place: Source, error: HashellError) -> etree._Element:
         """Return the last saved CIB of an unreachable cluster, with a warning. Raises `error` if there is none."""
-        from hashell.client.stopped import find_saved_cib
+        from hashell.client.saved_cib import find_saved_cib
 
         found = find_saved_cib(place, error)
         if found is None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.values import integer_of, is_true
+from hashell.model.values.scalars import integer_of, is_true
 
 _CONNECTS = ("start", "migrate_from", "monitor")
 

@@ -7,10 +7,10 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib
 from hashell.client.file import CibFile
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError
-from hashell.model.readable import COUNTER_LIMIT
 from hashell.model.schema import schema_names
 from hashell.stack.localfiles import read_text
 

@@ -6,9 +6,9 @@ import errno
 import os
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.inputlimits import OVER_LIMIT
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import OVER_LIMIT
 
 # Exit codes that indicate a down or hung node, so that another node is worth trying.
 UNREACHABLE_CODES = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.model.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.storagereport import StorageReport

@@ -8,8 +8,8 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.nodekinds import NodeKind
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.node_kinds import NodeKind
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import (
     WATCHDOG_AGENT,
@@ -19,7 +19,7 @@ from hashell.model.query.fencing import (
     has_watchdog_fencing,
 )
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.values import boolean, integer_of
+from hashell.model.values.scalars import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
 from hashell.stack.stonithd.topology import Topology, read_level
 

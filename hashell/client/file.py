@@ -12,10 +12,10 @@ from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import Conflict, UnreadableCib, UnwritableCib
 from hashell.client.source import FileSource
 from hashell.client.tickets import put_ticket
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.inputlimits import MAX_XML_BYTES
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse, pretty
+from hashell.model.text.input_limits import MAX_XML_BYTES
+from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.stack.localfiles import read_file
 
 
@@ -95,7 +95,7 @@ class CibFile(Cluster):
 
 def _bump_version(old: etree._Element, new: etree._Element) -> etree._Element:
     """Return a copy of `new` with its version incremented as in a live CIB (docs/reference/daemons.md 2.4)."""
-    from hashell.model.threeway import are_elements_equal
+    from hashell.model.cib.three_way_merge import are_elements_equal
 
     result = copy.deepcopy(new)
     before = CibVersion.of(old)

@@ -18,7 +18,7 @@ import time
 
 from lxml import etree
 
-from hashell.client import confirming
+from hashell.client import commit_confirm
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import ChangedSince, failed
 from hashell.client.source import LiveSource
@@ -26,7 +26,7 @@ from hashell.client.undo.change import Change, change_between, revert_changes
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings
 from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
@@ -121,15 +121,17 @@ def main() -> int:
     deadline = time.monotonic() + order["seconds"]
     sys.stdout.buffer.write(_ARMED)
     sys.stdout.buffer.flush()
-    asyncio.run(confirming.announce(place.settings, change.ident, time.time() + order["seconds"]))
+    asyncio.run(commit_confirm.announce(place.settings, change.ident, time.time() + order["seconds"]))
     stays = _is_confirmed(place.settings, change.ident, deadline)
     with contextlib.suppress(OSError):  # the parent process may be gone
         os.write(sys.stdout.fileno(), _STAYS if stays else _LATE)
-    asyncio.run(confirming.publish_decision(place.settings, change.ident, stays=stays))
+    asyncio.run(commit_confirm.publish_decision(place.settings, change.ident, stays=stays))
     if stays:
         return _KEPT
     asyncio.run(_roll_back(place, change))
-    asyncio.run(confirming.publish_decision(place.settings, change.ident, stays=False))  # overwrite a late confirmation
+    asyncio.run(
+        commit_confirm.publish_decision(place.settings, change.ident, stays=False)
+    )  # overwrite a late confirmation
     return 0
 
 
@@ -143,7 +145,7 @@ def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
             return True
         if ready:
             told = []
-        if asyncio.run(confirming.is_change_confirmed(settings, mark)):
+        if asyncio.run(commit_confirm.is_change_confirmed(settings, mark)):
             return True
         if left <= 0:
             return False

@@ -21,20 +21,20 @@ from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
 from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
 from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed
-from hashell.client.elsewhere import wait_for_fencing_result
 from hashell.client.fencetest import FenceTest, ask_device
 from hashell.client.fencing import FencingEvent
-from hashell.client.histories import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
+from hashell.client.peer_fallback import wait_for_fencing_result
+from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
 from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
-from hashell.client.underway import describe_pending_operations
-from hashell.model import patchset
-from hashell.model.coverage.nodes import is_member
+from hashell.model.cib import patchset
+from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_text, shallow_copy
+from hashell.model.cib.feature_set import TRANSACTIONS, is_feature_set_at_least, older_members, pinned_feature_set
+from hashell.model.cib.version import FEATURE_SET, CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.document import CallOption, Rc, move_to_new_document, rc_text, shallow_copy
-from hashell.model.featureset import TRANSACTIONS, is_feature_set_at_least, older_members, pinned_feature_set
+from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation.history import is_failure
-from hashell.model.version import FEATURE_SET, CibVersion
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.guard import obstacle
 from hashell.stack.wire.attrd.client import AttrdClient

@@ -7,7 +7,7 @@ import time
 
 from hashell.client.cluster import Cluster
 from hashell.grammar.edit.nodes import find_transient_pairs
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 
 # Timeout and polling interval, in seconds, for an attribute change to appear in the CIB.
 _SECONDS = 30.0

@@ -8,9 +8,9 @@ import subprocess
 from pathlib import Path
 
 from hashell.lightclass import dataclass
-from hashell.model.durations import milliseconds
 from hashell.model.timing import CMAP_KEYS, RingTiming
-from hashell.model.timingchecks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import sbd
 from hashell.stack.watchdog.variables import split_devices

@@ -9,7 +9,7 @@ from pathlib import Path
 from hashell.client.hosts import Host, local_hostname, read_local_conf
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.prepare import running_pid
+from hashell.stack.supervisor.startup_checks import running_pid
 
 
 def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:

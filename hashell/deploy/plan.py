@@ -16,8 +16,8 @@ from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.lightclass import dataclass, field
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.exit_codes import ExitCode
 
 
 @dataclass(frozen=True)

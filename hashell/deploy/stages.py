@@ -7,8 +7,9 @@ from functools import partial
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, local_hostname, parse_ssh_host, read_local_conf, this_host
-from hashell.deploy import creating
+from hashell.deploy import cluster_init
 from hashell.deploy.events import ProgressCallback, mark_changed, note
+from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.machines import sshkeys
 from hashell.deploy.machines.addresses import check_address_free
 from hashell.deploy.machines.unit import is_firewall_open, open_firewall
@@ -16,7 +17,6 @@ from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.ring.conffile import read_cluster_conf
-from hashell.deploy.running import LocalCluster, configuration
 from hashell.settings import NodeSettings
 
 
@@ -77,7 +77,7 @@ def plan_first_start(running: LocalCluster, options: Options) -> Plan:
         )
     if is_cluster_running(settings):
         return Plan([], [note_step(f"cluster {own.cluster} is already running on this host")])
-    return Plan([], [Step("start the cluster here", partial(creating.first_start, running, options))])
+    return Plan([], [Step("start the cluster here", partial(cluster_init.first_start, running, options))])
 
 
 def plan_admin_ip(running: LocalCluster, options: Options) -> Plan:
@@ -91,7 +91,7 @@ def plan_admin_ip(running: LocalCluster, options: Options) -> Plan:
     own = read_local_conf(NodeSettings())
     links = own.links().values() if own is not None else []
     check_address_free(options.admin, {name: address for of_link in links for name, address in of_link.items()})
-    statement = creating.admin_ip_statement(options.admin)
+    statement = cluster_init.admin_ip_statement(options.admin)
     return Plan(
         [],
         [

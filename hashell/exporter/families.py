@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.model.scores import score
+from hashell.model.values.scores import score
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of

@@ -9,8 +9,8 @@ from pathlib import Path
 from wsgiref.simple_server import WSGIServer
 
 from hashell.client.source import FileSource, find_source
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.interpreter import install_command
 
 #: The port of ha_cluster_exporter.

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Protocol
 
 from hashell.lightclass import dataclass, field
-from hashell.model import misspelt
+from hashell.model.text import spelling
 
 _FENCE_ONLY = frozenset({
     "stonith-timeout", "priority", "provides", "pcmk_host_argument", "pcmk_host_map", "pcmk_host_list",
@@ -120,7 +120,7 @@ class NoAgents:
 def find_similar_agent(standard: str, agent: str, names: Iterable[str]) -> str:
     """Return the full name in `names` that has this class and is most similar to `agent`, or "" if none is close."""
     own = {name.rpartition(":")[2].lower(): name for name in names if name.startswith(f"{standard}:")}
-    return own.get(misspelt.closest_match(agent.lower(), own, 0.75), "")
+    return own.get(spelling.closest_match(agent.lower(), own, 0.75), "")
 
 
 # Debian package that contains the agents of each class and provider.

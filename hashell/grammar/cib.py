@@ -12,11 +12,11 @@ from lxml import etree
 from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchObject, ObjectFault
 from hashell.grammar.ids import IdStore
 from hashell.grammar.tree import CONTAINERS, RESOURCES, keyword_of
+from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.misspelt import closest_match
-from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
-from hashell.model.nodenames import unknown_node_hint
 from hashell.model.query import CibQuery
+from hashell.model.text.node_names import unknown_node_hint
+from hashell.model.text.spelling import closest_match
 
 Element = etree._Element
 

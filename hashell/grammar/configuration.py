@@ -10,10 +10,10 @@ from hashell.grammar.agents import AgentDirectory, NoAgents, resolve_provider
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.lines import logical_lines
-from hashell.grammar.parser import CrmParser
-from hashell.grammar.plain import is_round_trip_safe
-from hashell.grammar.render import render, xml_text
-from hashell.grammar.render_parts import RenderedStatement, Style
+from hashell.grammar.parse.fast_path import is_round_trip_safe
+from hashell.grammar.parse.parser import CrmParser
+from hashell.grammar.render.clauses import RenderedStatement, Style
+from hashell.grammar.render.statements import render, xml_text
 from hashell.grammar.tree import CHILD_REF, SECTIONS, attributes, detach, keyword_of, keyword_of_xml
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS

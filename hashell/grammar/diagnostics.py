@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
-from hashell.model.inputlimits import MAX_ERRORS
 from hashell.model.secrets import redact_keeping_columns, redact_secret_argument
+from hashell.model.text.input_limits import MAX_ERRORS
 
 # Number of characters shown around the error position in a very long line.
 _EXCERPT = 160

@@ -12,9 +12,9 @@ from itertools import islice
 
 from hashell.grammar.diagnostics import LimitExceeded, OpenQuote
 from hashell.lightclass import dataclass, field
-from hashell.model.characters import CURLY_QUOTES, diagnose_character, find_suspects
 from hashell.model.diagnostics import HashellError, Place
-from hashell.model.inputlimits import MAX_STATEMENT_LENGTH
+from hashell.model.text.characters import CURLY_QUOTES, diagnose_character, find_suspects
+from hashell.model.text.input_limits import MAX_STATEMENT_LENGTH
 
 
 class Word:

@@ -11,10 +11,10 @@ from hashell.client.hosts import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.nodes import Nodes
 from hashell.deploy.migration import releases
-from hashell.deploy.ring.unlike import detect_conf_drift
+from hashell.deploy.ring.conf_drift import detect_conf_drift
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
-from hashell.model.cibsecrets import required_secrets
+from hashell.model.cib.secret_references import required_secrets
 from hashell.status.ring.peers import find_authkey
 
 _REMOTE_KEY = Path("/etc/pacemaker/authkey")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
-from hashell.model.ids import base_name
+from hashell.model.values.ids import base_name
 from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.state import Resource
 from hashell.status.board.problem import abbreviate_names

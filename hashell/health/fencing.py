@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.nodetiming import check_timing
+from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.cib import Cib
-from hashell.grammar.fencingrace import RACE, has_fence_race
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
-from hashell.model.timingchecks import TimingSettings, read_settings
-from hashell.status.board.unfenced import nodes_with_failed_devices
+from hashell.model.timing_checks import TimingSettings, read_settings
+from hashell.status.board.fencing_problems import nodes_with_failed_devices
 
 
 def check_fencing(context: Context) -> Iterator[Check]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.grammar.checkaddresses import may_have_unknown_interfaces
+from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.cib import Cib
 from hashell.health.drbd import build_handler_test
 from hashell.health.results import Check, State

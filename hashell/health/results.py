@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from hashell.model.advice import commands_in
+from hashell.model.remedies import commands_in
 
 
 class State(StrEnum):

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from hashell.client.connection import Connection
 from hashell.client.source import LiveSource
 from hashell.client.voter import nodes_to_ask
-from hashell.deploy.ring.former import detect_local_removal
+from hashell.deploy.ring.removed_node import detect_local_removal
 from hashell.health import consistency, devices, failover, fencing, hosts, network, state
 from hashell.health.context import Context, Scope
 from hashell.health.results import Check, Report, State

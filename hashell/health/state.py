@@ -8,7 +8,7 @@ from hashell.authoring.workspace import Workspace
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import Diagnostic, Severity
-from hashell.model.silentdaemons import EXECUTOR
+from hashell.model.unresponsive_daemons import EXECUTOR
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of

@@ -13,8 +13,8 @@ from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.fencedevices import fencing_of_nodes
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
-from hashell.model.durations import milliseconds
 from hashell.model.query import CibQuery
+from hashell.model.values.durations import milliseconds
 from hashell.status.board.build import read_board, read_node_state
 from hashell.status.board.views import Board
 from hashell.status.ring.errors import translate_errors

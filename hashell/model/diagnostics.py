@@ -9,8 +9,8 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Any, ClassVar
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.messageclass import Message
+from hashell.model.exit_codes import ExitCode
+from hashell.model.message_class import Message
 
 
 class Severity(StrEnum):
@@ -84,7 +84,7 @@ class Diagnostic(Message):
         return self.says.format_map(_Fields(self))
 
     def remedy(self) -> str:
-        """Return a one-sentence remedy with any commands in backticks (see `hashell.model.advice`), or ''."""
+        """Return a one-sentence remedy with any commands in backticks (see `hashell.model.remedies`), or ''."""
         return self.helps.format_map(_Fields(self))
 
     def __str__(self) -> str:

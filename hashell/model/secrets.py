@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from fnmatch import fnmatch
 from typing import TYPE_CHECKING
 
-from hashell.model import patterns
+from hashell.model.values import patterns
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

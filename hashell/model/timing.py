@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from hashell.lightclass import dataclass
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 
 #: The largest token + consensus at which a majority may exclude a node earlier than Corosync would.
 SHORTCUT_LIMIT = 2.5

@@ -8,7 +8,7 @@ from enum import StrEnum
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.values import integer_of, is_true
+from hashell.model.values.scalars import integer_of, is_true
 
 #: The attribute of a ping that requests the waits, and the element of the reply that lists them.
 WAITS = "waits"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.exit_codes import ExitCode
 
 
 class UnknownAgentClass(Diagnostic):

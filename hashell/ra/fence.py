@@ -10,10 +10,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.durations import readable_interval
-from hashell.model.excerpts import extract_excerpt, summarize
+from hashell.model.text.excerpts import extract_excerpt, summarize
+from hashell.model.values.durations import readable_interval
 from hashell.ra import bundled
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.ra import bundled
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed

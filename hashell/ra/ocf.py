@@ -9,19 +9,19 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra import bundled
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.environment import ocf_environment
+from hashell.ra.exec_errors import explain_exec_error, is_script
 from hashell.ra.results import not_installed, process_outcome, start_failure
-from hashell.ra.startfaults import explain_exec_error, is_script
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
-    from hashell.ra.address.keeper import AddressDispatcher
+    from hashell.ra.address.dispatcher import AddressDispatcher
     from hashell.ra.orphans import AgentRecord
     from hashell.ra.process import RunningProcess
 

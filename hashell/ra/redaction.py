@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
-from hashell.model.excerpts import extract_excerpt
 from hashell.model.operation import Operation
 from hashell.model.secrets import HIDDEN, PLACEHOLDER, SECRET_PARAMETERS, is_secret, redact_named_values
-from hashell.model.values import boolean
+from hashell.model.text.excerpts import extract_excerpt
+from hashell.model.values.scalars import boolean
 
 #: Shorter values are redacted only as whole words: they also occur inside ordinary ones.
 _DISTINCTIVE_LENGTH = 4

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 from hashell.lightclass import replace
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.agentmeta import AgentMetadata, BadAgentMetadata, parse_metadata
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_metadata import AgentMetadata, BadAgentMetadata, parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.secrets import PLACEHOLDER

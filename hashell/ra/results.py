@@ -6,11 +6,11 @@ import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import OCF_CODES, ExecStatus, OcfCode
-from hashell.model.durations import readable_interval
+from hashell.model.agent_codes import OCF_CODES, ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
+from hashell.model.values.durations import readable_interval
 from hashell.ra.agent import AgentId
-from hashell.ra.startfaults import explain_exec_error
+from hashell.ra.exec_errors import explain_exec_error
 
 if TYPE_CHECKING:
     from hashell.ra.process import ProcessResult

@@ -11,7 +11,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from hashell.model.cibsecrets import SIGN_SUFFIX, Secret
+from hashell.model.cib.secret_references import SIGN_SUFFIX, Secret
 from hashell.model.secrets import PLACEHOLDER
 
 #: A value and its checksum are replaced by two renames, and a reader may come between them.

@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 

@@ -17,9 +17,9 @@ from typing import Any
 
 from hashell.atomicfile import write_atomically
 from hashell.lightclass import replace
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.durations import readable_interval
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
+from hashell.model.values.durations import readable_interval
 from hashell.ra.agent import AgentJob
 from hashell.ra.dbus import BusError, BusLost, Call, SystemBus
 from hashell.ra.shutdownorder import CLUSTER_UNITS, extend_ordering, reload_drop_ins

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from hashell.authoring.inputfiles import read_source
 from hashell.grammar.diagnostics import diagnose_error_limit
 from hashell.grammar.lines import LogicalLine, iter_lines, logical_lines, words_as_line
-from hashell.model.commandcodes import ExitCode
-from hashell.model.inputlimits import MAX_ERRORS
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.definitions import apply_definitions
 from hashell.shell.execute import leave_all, run_line, run_reporting_errors
 from hashell.shell.session import Session

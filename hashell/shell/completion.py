@@ -6,7 +6,7 @@ import importlib
 from collections.abc import Iterator, Sequence
 
 from hashell.authoring.candidates import Candidate, Source
-from hashell.authoring.typed import split_partial
+from hashell.authoring.partial_input import split_partial
 from hashell.shell.commandline import GLOBAL_OPTIONS
 from hashell.shell.commandoptions import (
     FORM,
@@ -89,7 +89,7 @@ def argument_at(command: Command, position: int) -> Argument | None:
 
 def _complete_arguments(source: Source, command: Command, words: list[str], current: str) -> list[Candidate]:
     if command.statement:
-        from hashell.authoring.statements import complete_statement
+        from hashell.authoring.statement_completion import complete_statement
 
         return complete_statement(source, words, current)
     options = _list_options(command) if any(word.startswith("-") for word in (*words, current)) else []

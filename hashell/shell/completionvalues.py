@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.candidates import Candidate, candidates_from_config, templates
 from hashell.authoring.examples import EXAMPLES
-from hashell.client.stopped import read_member_cib
+from hashell.client.saved_cib import read_member_cib
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 
@@ -75,7 +75,7 @@ def _providers(session: Session) -> list[Candidate]:
 
 
 def _changes(session: Session) -> list[Candidate]:
-    from hashell.shell.commands.rollback import describe_change, read_recorded_changes
+    from hashell.shell.commands.configure.rollback import describe_change, read_recorded_changes
 
     return [
         Candidate(str(number), describe_change(change))
@@ -84,7 +84,7 @@ def _changes(session: Session) -> list[Candidate]:
 
 
 def _shadows(session: Session) -> list[Candidate]:
-    from hashell.shell.commands.cib import shadow_names
+    from hashell.shell.commands.cib.shadow import shadow_names
 
     return [Candidate(name, "shadow CIB") for name in shadow_names(session)] + [Candidate("live", "the live CIB")]
 
@@ -103,13 +103,13 @@ def _script_values(_: Session) -> list[Candidate]:
 
 
 def _templates(_: Session) -> list[Candidate]:
-    from hashell.shell.commands.template import saved_names
+    from hashell.shell.commands.configure.template import saved_names
 
     return [Candidate(name, "template") for name in saved_names()]
 
 
 def _sessions(_: Session) -> list[Candidate]:
-    from hashell.shell.commands.sessions import session_names
+    from hashell.shell.commands.history.sessions import session_names
 
     return [Candidate(name, "session") for name in session_names()]
 

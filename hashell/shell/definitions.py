@@ -47,7 +47,7 @@ def _is_definition(line: LogicalLine) -> bool:
 def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo: bool) -> int:
     """Apply the lines before the first faulty one, except those that `undo` can reach, and return their number."""
     from hashell.authoring.workspace import UNDO_DEPTH
-    from hashell.grammar.apply import create_in_order
+    from hashell.grammar.edit.apply import create_in_order
 
     space = session.working_copy
     count = len(lines) - (UNDO_DEPTH if may_undo else 0)

@@ -14,16 +14,16 @@ from collections.abc import Callable
 from functools import partial
 
 from hashell.client.diagnostics import Note, failed
-from hashell.grammar.characters import check_characters
 from hashell.grammar.lines import LogicalLine, Word, split_words
+from hashell.grammar.parse.characters import check_characters
 from hashell.lightclass import replace
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.misspelt import closest_match
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.spelling import closest_match
 from hashell.shell.commandoptions import FORM, find_form
 from hashell.shell.commandtypes import Command, Level, iter_unique_levels, load_handler
 from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
-from hashell.shell.directions import find_at_other_levels
+from hashell.shell.hints import find_at_other_levels
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
 from hashell.shell.output import format_table
 from hashell.shell.session import Session

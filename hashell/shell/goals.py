@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.model.ids import base_name
 from hashell.model.query.fencing import has_watchdog_fencing
+from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

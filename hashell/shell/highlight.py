@@ -5,9 +5,9 @@ It does no I/O and uses only cached cluster data.
 
 from __future__ import annotations
 
-from hashell.authoring.marks import ClusterLookup, LineHighlighter, Span, highlight_lines
+from hashell.authoring.highlighting import ClusterLookup, LineHighlighter, Span, highlight_lines
 from hashell.grammar.lines import Word
-from hashell.model.misspelt import closest_match
+from hashell.model.text.spelling import closest_match
 from hashell.shell.commandtypes import Command, Level
 from hashell.shell.execute import strip_program_name
 from hashell.shell.pcsverbs import find_equivalent

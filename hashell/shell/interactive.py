@@ -22,14 +22,14 @@ from prompt_toolkit.shortcuts import CompleteStyle
 from prompt_toolkit.styles import Style
 
 from hashell.authoring.candidates import Source
-from hashell.authoring.knowledge import CompletionCache
-from hashell.authoring.marks import Span, first_error_span, paint
-from hashell.authoring.typed import join_continuations, needs_continuation, split_partial
+from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.highlighting import Span, first_error_span, paint
+from hashell.authoring.partial_input import join_continuations, needs_continuation, split_partial
 from hashell.client.diagnostics import Warned
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete

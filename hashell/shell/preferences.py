@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.client.diagnostics import Warned, failed
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
 
 
 @dataclass(frozen=True)

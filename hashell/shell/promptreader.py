@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.authoring.candidates import Candidate
-from hashell.authoring.knowledge import Snapshot
+from hashell.authoring.completion_cache import Snapshot
 from hashell.grammar.agents import AgentInfo
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError

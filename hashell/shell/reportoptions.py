@@ -9,8 +9,8 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
-from hashell.model.patterns import PatternError
 from hashell.model.secrets import SECRET_NAMES, redact_named_values
+from hashell.model.values.patterns import PatternError
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commandtable.reporthelp import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments

@@ -156,7 +156,7 @@ class Session:
 
     def adapt_hint(self, hint: str) -> str:
         """Rewrite the commands in a hint so that they work at the user's current level."""
-        from hashell.shell.directions import adapt_hint_to_batch, adapt_hint_to_level
+        from hashell.shell.hints import adapt_hint_to_batch, adapt_hint_to_level
 
         hint = hint if self.interactive else adapt_hint_to_batch(hint)
         return adapt_hint_to_level(hint, self.root, self.standing, outside=self.one_line)

@@ -9,13 +9,13 @@ from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from hashell.atomicfile import write_atomically
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
+from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
-from hashell.model.values import boolean
-from hashell.shell.simulatequestions import add_analysis_options, print_analysis, wants_analysis
+from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
+from hashell.model.values.scalars import boolean
+from hashell.shell.simulate_analysis import add_analysis_options, print_analysis, wants_analysis
 from hashell.stack.localfiles import read_file
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.source import Source
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
     from hashell.status.simulation.run import Request, Simulation
 
 _NO_VALIDATION = (
@@ -136,7 +136,7 @@ def _read_input(options: argparse.Namespace) -> _Element:
     from hashell.model.diagnostics import Severity
     from hashell.model.schema import NotACib, UnknownSchema, find_cib_problems
     from hashell.model.schema.strict import strict_problems
-    from hashell.model.xmltext import decompress_cib, parse
+    from hashell.model.text.xml_format import decompress_cib, parse
 
     name = options.xml_file
     if name is not None and name.endswith(".crm") and (path := _find_crm_file(name)):
@@ -178,7 +178,7 @@ def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.crmfile import CrmFile
     from hashell.client.source import FileSource
-    from hashell.status.simulation.started import as_if_started
+    from hashell.status.simulation.hypothetical_cluster import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
     _warn(f"note: assuming that {', '.join(names)} are online and all resources are started\n")
@@ -219,7 +219,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 
 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
-    from hashell.model.dates import parse_date
+    from hashell.model.values.dates import parse_date
     from hashell.status.simulation.events import Injections, parse_failure, parse_injection
     from hashell.status.simulation.run import Request
 
@@ -295,7 +295,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
     if options.xml_file is None and not options.xml_pipe:
         request.silent = _predict_expired_nodes(cib, options.node_fail, options.source)
 
-    from hashell.model.xmltext import pretty
+    from hashell.model.text.xml_format import pretty
     from hashell.status.simulation.run import Simulation
 
     if cib.get("validate-with") == "none":
@@ -323,7 +323,7 @@ def _run_transition(options: argparse.Namespace, request: Request, simulation: S
     """Schedule a transition and execute it if requested. Return False if it could not complete."""
     result = simulation.decide()
     if options.save_graph and result.graph is not None:
-        from hashell.model.xmltext import pretty
+        from hashell.model.text.xml_format import pretty
 
         write_file(options.save_graph, pretty(result.graph))
     if options.save_dotfile:

@@ -8,7 +8,7 @@ from hashell.client.nodetiming import TimingReport, check_timing
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.timingchecks import TimingSettings, read_settings
+from hashell.model.timing_checks import TimingSettings, read_settings
 from hashell.shell.session import Session
 
 

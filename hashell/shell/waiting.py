@@ -8,10 +8,10 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.grammar.checkorders import list_order_cycles
+from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.goals import Goal, derive_goals, find_unmet_goals
 from hashell.shell.session import Session
 from hashell.status.board.problems import problems_of

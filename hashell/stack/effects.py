@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.alerts import AlertEvent
+from hashell.model.cib.alerts import AlertEvent
 from hashell.model.events import Event
 from hashell.ra.agent import AgentId, AgentJob
 

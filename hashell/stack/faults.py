@@ -22,8 +22,8 @@ from typing import Any, TypeVar, cast
 
 from lxml import etree
 
-from hashell.model.acl import SUPERUSERS
-from hashell.model.xmltext import compact
+from hashell.model.cib.acl import SUPERUSERS
+from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 
 # Key of the offending input in the context passed to the loop's exception handler.

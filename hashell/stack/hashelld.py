@@ -16,20 +16,20 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NoReturn
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.stack.interpreter import python_command, sanitize_path, with_hashell_pythonpath
 from hashell.stack.logfile import open_log
-from hashell.stack.supervisor import prepare
+from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
-from hashell.stack.supervisor.folders import make_node_directories
-from hashell.stack.supervisor.forked import run_forked
+from hashell.stack.supervisor.directories import make_node_directories
+from hashell.stack.supervisor.forked_check import run_forked
 from hashell.stack.supervisor.nodelock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preload import import_daemons
 from hashell.stack.supervisor.settingsfile import read_settings
-from hashell.stack.wire.ipc.places import remove_stale_dirs
+from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:
     from hashell.stack.corosyncconf.nodes import ConfNode
@@ -139,7 +139,7 @@ def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool
     """Return whether to use a running Corosync. Raises HashellError if it is requested but not running."""
     if arguments.only_ring or arguments.ring == "bundled":
         return False
-    found = prepare.corosync_pid(settings)
+    found = startup_checks.corosync_pid(settings)
     if not found and arguments.ring == "corosync":
         raise HashellError(NoCorosync())
     if found and not arguments.ring:
@@ -163,9 +163,9 @@ def become_remote(settings: Path | None) -> NoReturn:
 
 def release_addresses(settings: NodeSettings) -> None:
     """Remove the lease filter left by a stopped node. Raises HashellError."""
-    from hashell.stack.lease.leftover import release
+    from hashell.stack.lease.filter_cleanup import release
 
-    prepare.check_not_running(settings)
+    startup_checks.check_not_running(settings)
     try:
         here = release()
     except OSError as error:
@@ -177,7 +177,7 @@ def release_addresses(settings: NodeSettings) -> None:
 
 def forget_address(settings: NodeSettings, address: str) -> None:
     """Remove an address from the lease filter and print a confirmation. Raises HashellError."""
-    from hashell.stack.lease.forgetting import ForgetRefused, forget, query_live_cib
+    from hashell.stack.lease.address_removal import ForgetRefused, forget, query_live_cib
 
     try:
         forget(address, query_live_cib(settings), settings.address_dir)
@@ -199,14 +199,14 @@ def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
 
 def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool = False) -> None:
     """Run all startup checks and create the node's directories. Raises HashellError."""
-    prepare.check_users(settings)
+    startup_checks.check_users(settings)
     if not with_corosync:
-        prepare.check_configuration(settings)
+        startup_checks.check_configuration(settings)
     make_node_directories(settings)
-    prepare.check_not_running(settings)
-    prepare.check_sbd(settings)
-    prepare.await_sbd(settings)
-    prepare.check_names(settings, with_membership=not with_corosync, with_manager=not only_ring)
+    startup_checks.check_not_running(settings)
+    startup_checks.check_sbd(settings)
+    startup_checks.await_sbd(settings)
+    startup_checks.check_names(settings, with_membership=not with_corosync, with_manager=not only_ring)
     for warning in run_forked(lambda: _check_files(settings, ring=not with_corosync, cib=not only_ring)):
         print(f"hashelld: {warning}", file=sys.stderr)
 
@@ -229,7 +229,7 @@ def _query_conf(settings: NodeSettings, question: Callable[[Conf, ConfNode], boo
 
     def check() -> list[Diagnostic]:
         from hashell.stack.membership.daemon import local_node, read_conf
-        from hashell.stack.membership.names import NameResolver
+        from hashell.stack.membership.resolver import NameResolver
 
         conf = read_conf(settings)
         if not question(conf, local_node(settings, conf, NameResolver())):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 
-from hashell.model.decoding import decode_text
-from hashell.model.inputlimits import MAX_TEXT_BYTES, InputTooLarge, read_stream
+from hashell.model.text.decoding import decode_text
+from hashell.model.text.input_limits import MAX_TEXT_BYTES, InputTooLarge, read_stream
 
 
 def read_text(path: str | os.PathLike[str]) -> str:

@@ -18,12 +18,12 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import journal
 from hashell.stack.faults import BLAMED, blocklist_keys
 from hashell.stack.logfile import LineFormatter, LogFile
-from hashell.stack.repeats import RepeatFilter
+from hashell.stack.repeat_filter import RepeatFilter
 
 NOTICE = 25
 _FILES = 65536

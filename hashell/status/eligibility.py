@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from hashell.model.ids import base_name
 from hashell.model.query import CibQuery
-from hashell.model.scores import score
+from hashell.model.values.ids import base_name
+from hashell.model.values.scores import score
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 

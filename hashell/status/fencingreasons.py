@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
-from hashell.model.agentcodes import describe_agent_result
+from hashell.model.agent_codes import describe_agent_result
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.ids import base_name
 from hashell.model.operation.evidence import read_reason
-from hashell.model.values import integer_of
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.kinds import OnFail
-from hashell.stack.pengine.operations.configured import find_op, op_meta, parse_on_fail
+from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail
 from hashell.status.board.build import read_status
 from hashell.status.board.views import failure_text
 

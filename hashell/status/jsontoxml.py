@@ -7,7 +7,7 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 
 
 def json_to_xml(tag: str, data: Mapping[str, Any], entries: Mapping[str, str]) -> str:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.coverage import Obstacle, ObstacleReason, coverage_of
-from hashell.model.coverage.agents import Trait, trait_of
+from hashell.model.lease_policy import Obstacle, ObstacleReason, coverage_of
+from hashell.model.lease_policy.agents import Trait, trait_of
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -7,9 +7,9 @@ import time
 from datetime import datetime, timedelta, timezone, tzinfo
 
 from hashell.client.diagnostics import CommandFailed
-from hashell.model.dates import DateTime, local_now
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import clamp_epoch
+from hashell.model.values.dates import DateTime, local_now
+from hashell.model.values.scalars import clamp_epoch
 
 # In `crm report` syntax, m means months; with a leading minus, it means minutes.
 _AGO = re.compile(r"(\d{1,6})([YmwdHMS])")

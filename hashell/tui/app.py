@@ -21,23 +21,23 @@ from textual.widgets import Input, Static, TabbedContent, TabPane
 
 from hashell.client.source import LiveSource
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.terminaltext import strip_controls
+from hashell.model.text.terminal import strip_controls
+from hashell.status.board.pending_starts import group_pending_starts
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.starting import group_pending_starts
-from hashell.tui.beside import Beside, DetailRequest
-from hashell.tui.boardrows import board_columns, board_rows
-from hashell.tui.clusterlist import urgency
-from hashell.tui.feed import Feed
-from hashell.tui.going import NavigationActions
-from hashell.tui.grid import Grid
-from hashell.tui.header import cluster_summary_text, footer_text, header_text, problems_text
+from hashell.tui.actions.navigation_actions import NavigationActions
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.endpoints import EndpointSelector
 from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
-from hashell.tui.sources import MonitorTarget
-from hashell.tui.storyview import StoryView
-from hashell.tui.tabs import COLUMNS, rows_of
+from hashell.tui.panes.detail_pane import Beside, DetailRequest
+from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text
+from hashell.tui.panes.tabs import COLUMNS, rows_of
+from hashell.tui.rows.board_rows import board_columns, board_rows
+from hashell.tui.screens.cluster_list import urgency
+from hashell.tui.screens.details import StoryView
+from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for
-from hashell.tui.view import ClusterView
-from hashell.tui.ways import EndpointSelector
+from hashell.tui.widgets.grid import Grid
 
 # Minimum useful width of one cluster's board, in cells.
 _BOARD_WIDTH = 60

@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from hashell.client.source import CRM_SUFFIX, FileSource, Source, find_source
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.status.crm_mon.options import add_options
 
 _EPILOG = """\
@@ -142,7 +142,7 @@ def main(argv: list[str]) -> int:
     try:
         source = _source(options)
         if options.once:
-            from hashell.tui.once import print_once
+            from hashell.tui.one_shot import print_once
 
             return print_once(source, options, " ".join(["hashell monitor", *argv]))
         if options.stream:
@@ -158,13 +158,13 @@ def main(argv: list[str]) -> int:
             print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
         if in_browser or sys.stdin.isatty():
-            from hashell.tui.abandoned import exit_on_hangup
+            from hashell.tui.hangup import exit_on_hangup
 
             exit_on_hangup(sys.stdin.fileno(), signal.SIGTERM if in_browser else signal.SIGHUP)
         on_screen = not (options.plain or in_browser)
         with disable_flow_control(sys.stdin.fileno()) if on_screen else contextlib.nullcontext():
             with _show_status_line("hashell monitor: starting …" if on_screen else ""):
-                from hashell.tui.start import prepare_monitor
+                from hashell.tui.startup import prepare_monitor
 
                 watch = prepare_monitor(options, source)
             return watch()

@@ -8,10 +8,10 @@ import os
 import sys
 
 from hashell.client.source import Source
-from hashell.model.silentdaemons import CONTROLLER
+from hashell.model.unresponsive_daemons import CONTROLLER
 from hashell.status.live.frames import KEEPALIVE_FRAME, cib_frame, fencing_frame
-from hashell.tui.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
-from hashell.tui.sources import target_for_source
+from hashell.tui.sources.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
+from hashell.tui.sources.targets import target_for_source
 
 
 def stream(source: Source) -> int:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from hashell.client.diagnostics import failed
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.interpreter import install_command, python_command
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
         how = install_command("textual-serve")
         print(f"error: --web needs textual-serve; install it with: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
-    from hashell.tui.start import targets_from_options
+    from hashell.tui.startup import targets_from_options
 
     targets_from_options(options, source)  # report invalid sources here instead of in the browser
     token = os.environ.get("HASHELL_WEB_TOKEN") or secrets.token_urlsafe(24)

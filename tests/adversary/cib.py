@@ -13,21 +13,21 @@ from functools import cache, partial
 
 from lxml import etree
 
-from hashell.grammar.check import META_ATTRIBUTES
+from hashell.grammar.checks.semantic import META_ATTRIBUTES
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.parser import CrmParser
-from hashell.model import acl
-from hashell.model.alerts import read_alerts
-from hashell.model.clusteroptions import PROPERTIES
-from hashell.model.dates import local_now
-from hashell.model.document import copy_tree
+from hashell.grammar.parse.parser import CrmParser
+from hashell.model.cib import acl
+from hashell.model.cib.alerts import read_alerts
+from hashell.model.cib.document import copy_tree
+from hashell.model.cib.version import CibVersion
+from hashell.model.options.cluster import PROPERTIES
 from hashell.model.schema.table import shapes
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse, pretty
+from hashell.model.text.xml_format import compact, parse, pretty
+from hashell.model.values.dates import local_now
 from hashell.stack.crmd import options
 from hashell.stack.crmd.transition import graph
 from hashell.stack.schedulerd import daemon as schedulerd
-from hashell.stack.stonithd.cibdevices import read_configuration
+from hashell.stack.stonithd.configuration import read_configuration
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import status_report
 from hashell.status.listing.display import Display

@@ -13,10 +13,10 @@ from dataclasses import dataclass, fields
 from functools import partial
 from pathlib import Path
 
+from hashell.model.cib.digest import digest_v1
+from hashell.model.cib.version import FEATURE_SET, compare_feature_sets
 from hashell.model.diagnostics import HashellError
-from hashell.model.digest import digest_v1
-from hashell.model.version import FEATURE_SET, compare_feature_sets
-from hashell.model.xmltext import compact, parse, pretty
+from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.ra.orphans import AgentRecord
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
@@ -24,9 +24,9 @@ from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.corosyncconf.keys import SECTIONS
 from hashell.stack.embedded import layout
 from hashell.stack.membership import daemon as membership
-from hashell.stack.membership.names import NameResolver
+from hashell.stack.membership.resolver import NameResolver
 from hashell.stack.membership.storage import RingStorage
-from hashell.stack.schedulerd.inputs import InputStore
+from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.status.history.records import read_input
 from tests.adversary import cib
 from tests.adversary.limits import processor_seconds

@@ -16,7 +16,7 @@ from typing import Any, Protocol
 
 from lxml import etree
 
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.membership.effects import DeliverCpg
 from tests.adversary.limits import processor_seconds

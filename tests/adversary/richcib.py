@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 
 _RULE = (
     '<rule id="{0}" score="5" boolean-op="or"><expression id="{0}-a" attribute="colour" operation="eq" value="red" '

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 import pytest
 from lxml import etree
 
-from hashell.model.document import empty_cib
+from hashell.model.cib.document import empty_cib
 from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib import messages

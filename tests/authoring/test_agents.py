@@ -17,10 +17,10 @@ from hashell.client.connection import Connection
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.hosts import Host
 from hashell.grammar.cib import Cib
-from hashell.model.agentmeta import parse_metadata
+from hashell.model.agent_metadata import parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.resource import _check_known
+from hashell.shell.commands.resource.control import _check_known
 from hashell.shell.session import Session
 from tests.hashellcommand import Hashell
 
@@ -77,7 +77,7 @@ def test_who_does_not_answer_may_have_the_agent(
 
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(
-        "hashell.authoring.nodeagents.all_hosts", lambda _: [Host(name, NodeSettings()) for name in answers]
+        "hashell.authoring.node_agents.all_hosts", lambda _: [Host(name, NodeSettings()) for name in answers]
     )
     connection = Connection(dict)
     connection.opened = cast(Cluster, SimpleNamespace(live=True, settings=NodeSettings()))
@@ -124,7 +124,7 @@ def test_an_agent_that_a_node_got_meanwhile_is_found(monkeypatch: pytest.MonkeyP
         return subprocess.CompletedProcess(command, has[0], FENCE.encode(), b"")
 
     monkeypatch.setattr(Host, "run", run)
-    monkeypatch.setattr("hashell.authoring.nodeagents.all_hosts", lambda _: [Host("far", NodeSettings())])
+    monkeypatch.setattr("hashell.authoring.node_agents.all_hosts", lambda _: [Host("far", NodeSettings())])
     now = [0.0]
     monkeypatch.setattr("hashell.authoring.agents.time.monotonic", lambda: now[0])
     connection = Connection(dict)

@@ -11,7 +11,7 @@ from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.workspace import Workspace, WorkspaceOptions
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Conflict
-from hashell.grammar.apply import Mode
+from hashell.grammar.edit.apply import Mode
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.values import set_parameter
 from hashell.model.diagnostics import Diagnostic, HashellError

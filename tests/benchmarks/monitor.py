@@ -20,7 +20,7 @@ from rich.table import Table
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.live.reader import Reader
 from hashell.tui.app import Monitor
-from hashell.tui.sources import MonitorTarget
+from hashell.tui.sources.targets import MonitorTarget
 
 NODES, INSTANCES, UPDATES = 32, 2_000, 50
 SECONDS = 20.0

@@ -6,7 +6,7 @@ import uuid
 
 from lxml import etree
 
-from hashell.model.document import CallOption, Rc, copy_tree
+from hashell.model.cib.document import CallOption, Rc, copy_tree
 from hashell.settings import NodeSettings
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 from tests.status.clusters import cluster

@@ -8,9 +8,9 @@ import pytest
 from lxml import etree
 
 from hashell.client.cibcommands import CibCommand, cib_commands, is_acl_filtered
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.model.request.apply import CibRequest, RequestContext, perform
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from tests.model.randomcib import BASE, mutate
 from tests.status.clusters import cluster
 

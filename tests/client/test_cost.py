@@ -16,7 +16,7 @@ from lxml import etree
 from hashell.client import source
 from hashell.client.source import LiveSource
 from hashell.grammar.lines import logical_lines
-from hashell.model import xmltext
+from hashell.model.text import xml_format
 from hashell.shell.execute import run_line
 from hashell.shell.session import Session
 from tests.client.manager import Manager
@@ -73,11 +73,11 @@ class Counter:
             return
         if frame.f_code is copy.deepcopy.__code__ and isinstance(frame.f_locals["x"], etree._Element):
             elements = sum(1 for _ in frame.f_locals["x"].iter())
-            if frame.f_back is not None and frame.f_back.f_code is xmltext.canonical.__code__:
+            if frame.f_back is not None and frame.f_back.f_code is xml_format.canonical.__code__:
                 self.compared += elements
             else:
                 self.copied += elements
-        elif frame.f_code is xmltext.parse.__code__:
+        elif frame.f_code is xml_format.parse.__code__:
             self.parsed += len(frame.f_locals["data"])
 
 

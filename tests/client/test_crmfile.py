@@ -11,10 +11,10 @@ from hashell.client.connect import open_cluster
 from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import objects
+from hashell.model.cib.limits import find_limit_violation
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.readable import find_limit_violation
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster
 
 TEXT = "node 1: paris\nprimitive web ocf:pacemaker:Dummy \\\n\top monitor interval=10s timeout=20s\n"

@@ -12,14 +12,14 @@ import pytest
 from hashell.client.durability import ChangeNotStored
 from hashell.client.live import LiveCluster
 from hashell.client.source import LiveSource
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import parse
 from hashell.shell.execute import run_reporting_errors
 from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory
-from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
 

@@ -11,7 +11,7 @@ from typing import cast
 
 import pytest
 
-from hashell.client.fencequestion import probe_device_in_cluster
+from hashell.client.fence_probe import probe_device_in_cluster
 from hashell.client.fencetest import ask_device
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError

@@ -12,9 +12,9 @@ from hashell.client import live
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.document import Rc
 from hashell.model.diagnostics import HashellError
-from hashell.model.document import Rc
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from tests.client.manager import Manager
 from tests.status.clusters import cluster

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.client.nodetiming import check_timing, parse_acquire_after
 from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
-from hashell.model.timingchecks import SbdDevice, TimingSettings
+from hashell.model.timing_checks import SbdDevice, TimingSettings
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.wire.fakering import FakeRing

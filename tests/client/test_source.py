@@ -11,7 +11,7 @@ import pytest
 from hashell.client.source import FileSource, LiveSource, embedded_nodes, find_source, is_running, shadow_directory
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.wire.ipc.frame import abstract_address
 
 

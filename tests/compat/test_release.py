@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.shell.commandoptions import FORM
 from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import CIB, Result

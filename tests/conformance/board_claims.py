@@ -19,7 +19,7 @@ from multiprocessing import Pool
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set, schedule
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.state import Node, Resource
@@ -31,7 +31,7 @@ from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
-from hashell.tui.boardrows import Folds, board_columns, board_rows
+from hashell.tui.rows.board_rows import Folds, board_columns, board_rows
 from tests.conformance.scheduler_runner import cases_dir, load
 
 #: The date of every look, in epoch seconds: long after all histories.

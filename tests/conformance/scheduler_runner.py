@@ -24,7 +24,7 @@ from multiprocessing import Pool
 from pathlib import Path
 from types import FrameType
 
-from hashell.model.featureset import NEWEST
+from hashell.model.cib.feature_set import NEWEST
 
 KINDS = ("summary", "scores", "dot", "exp")
 CASE_SECONDS = 60

@@ -22,12 +22,12 @@ from multiprocessing import Pool
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.dates import local_now
-from hashell.model.document import copy_tree
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import copy_tree
 from hashell.model.operation import OperationResult
 from hashell.model.operation.history import AgentTraits, record
-from hashell.model.values import integer_of
+from hashell.model.values.dates import local_now
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.operations import parse_operation_request
 from hashell.stack.crmd.failover.plans import PlannedStart, extract_planned_starts
 from hashell.stack.crmd.failover.scheduler_input import (

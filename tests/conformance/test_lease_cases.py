@@ -12,8 +12,8 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import SchedulerInputPreparer, find_covered
-from hashell.model.dates import local_now
+from hashell.model.lease_policy import SchedulerInputPreparer, find_covered
+from hashell.model.values.dates import local_now
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from tests.conformance.scheduler_runner import cases_dir, load

@@ -16,8 +16,8 @@ from multiprocessing import Pool
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
 from hashell.model.diagnostics import HashellError
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.ledger import Kind

@@ -11,15 +11,15 @@ import pytest
 
 from hashell.client.diagnostics import HostChanged, Note, failed
 from hashell.client.hosts import Host
-from hashell.deploy import creating, removing
+from hashell.deploy import cluster_init, cluster_remove
 from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.running import LocalCluster
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 
 
@@ -78,7 +78,7 @@ def test_the_removal_of_a_node_says_what_it_does(tmp_path: Path) -> None:
     settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
     settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"}))
     one, two = Reached("node1", settings, local=True), Reached("node2", settings)
-    assert removing.plan(cast(LocalCluster, None), [two], [one]).lines() == [
+    assert cluster_remove.plan(cast(LocalCluster, None), [two], [one]).lines() == [
         "node2 out of the cluster:",
         "  stop the cluster on node2",
         f"  write {settings.corosync_conf} on node1",
@@ -90,12 +90,12 @@ def test_the_removal_of_a_node_says_what_it_does(tmp_path: Path) -> None:
 
 def test_a_new_cluster_is_planned_without_a_shell(monkeypatch: pytest.MonkeyPatch) -> None:
     """By a script, for example, which prints what would be done before it has it done."""
-    monkeypatch.setattr(creating, "this_host", lambda: Reached("node1", NodeSettings(), local=True))
-    monkeypatch.setattr(creating, "local_hostname", lambda: "node1")
-    monkeypatch.setattr(creating.sshkeys, "need_exchange", lambda *_: True)
+    monkeypatch.setattr(cluster_init, "this_host", lambda: Reached("node1", NodeSettings(), local=True))
+    monkeypatch.setattr(cluster_init, "local_hostname", lambda: "node1")
+    monkeypatch.setattr(cluster_init.sshkeys, "need_exchange", lambda *_: True)
     options = Options(name="office", addresses=["192.0.2.11"])
-    text = CorosyncText(creating.conf_text([{"node1": "192.0.2.11", "node2": "192.0.2.12"}], options))
-    plan = creating.plan(cast(LocalCluster, None), options, text, [Reached("node2", NodeSettings())], None)
+    text = CorosyncText(cluster_init.conf_text([{"node1": "192.0.2.11", "node2": "192.0.2.12"}], options))
+    plan = cluster_init.plan(cast(LocalCluster, None), options, text, [Reached("node2", NodeSettings())], None)
     assert plan.lines() == [
         "cluster office of node1, node2:",
         "  let root of node1, node2 into each other's machines by ssh",

@@ -15,24 +15,25 @@ import pytest
 
 from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.hosts import Host
-from hashell.deploy import joining, lock, node, removing, snapshot, witness
-from hashell.deploy.joining import JoinTarget
+from hashell.deploy import cluster_join, cluster_remove, lock, node, peer_cib, snapshot
+from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import certificates, conffile, quorumdevice
-from hashell.deploy.running import LocalCluster
-from hashell.deploy.sbd import applying, fencing
+from hashell.deploy.sbd import fencing, rollout
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands import moving, ringconf
+from hashell.shell.commands.cluster import corosync_conf
+from hashell.shell.commands.resource import relocation
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.status.moving import Move
-from hashell.status.simulation.leaving import check_leaves_nothing
+from hashell.status.resource_move import Move
+from hashell.status.simulation.impact import check_leaves_nothing
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
 
@@ -78,7 +79,7 @@ def ends() -> Iterator[list[int]]:
 @pytest.fixture(autouse=True)
 def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Where the certificate of a quorum device is."""
-    for module in (certificates, snapshot, removing):
+    for module in (certificates, snapshot, cluster_remove):
         monkeypatch.setattr(module, "BUNDLE_PATH", tmp_path / "bundle")
     return tmp_path / "bundle"
 
@@ -221,11 +222,11 @@ def test_a_quorum_device_is_on_all_nodes_or_on_none(
 def test_corosync_conf_is_given_to_all_nodes_or_to_none(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """And who misspells a key hears of it at once, not from the log of the next start."""
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
-    monkeypatch.setattr(ringconf, "all_hosts", lambda _: hosts)
-    monkeypatch.setattr(ringconf, "own_host", lambda _: hosts[0])
+    monkeypatch.setattr(corosync_conf, "all_hosts", lambda _: hosts)
+    monkeypatch.setattr(corosync_conf, "own_host", lambda _: hosts[0])
     monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
     told = Told()
-    ringconf.set_(session(told), ["totem.tokn", "5000"])
+    corosync_conf.set_(session(told), ["totem.tokn", "5000"])
     assert "did you mean token?" in told[0] and "tokn: 5000" in hosts[0].settings.corosync_conf.read_text()
     files = [host.settings.corosync_conf.read_text() for host in hosts]
     object.__setattr__(hosts[1], "press", "cat > ")
@@ -250,9 +251,9 @@ def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
 
 def _taken_out(monkeypatch: pytest.MonkeyPatch, gone: Disk, left: Disk) -> None:
     _answers_on(monkeypatch, left)
-    monkeypatch.setattr(removing.applying, "adjust_to_node_count", lambda *_: None)
-    monkeypatch.setattr(removing, "_check_resources_can_move", lambda *_: None)
-    execute_plan(removing.plan(RUNNING, [gone], [left]), Told())
+    monkeypatch.setattr(cluster_remove.applying, "adjust_to_node_count", lambda *_: None)
+    monkeypatch.setattr(cluster_remove, "_check_resources_can_move", lambda *_: None)
+    execute_plan(cluster_remove.plan(RUNNING, [gone], [left]), Told())
 
 
 def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -260,10 +261,10 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     left.settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11"}))
     _answers_on(monkeypatch, left)
-    assert "  delete the files of the cluster on node2" in removing.plan(RUNNING, [gone], [left]).lines()
+    assert "  delete the files of the cluster on node2" in cluster_remove.plan(RUNNING, [gone], [left]).lines()
     gone.settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
     with pytest.raises(HashellError, match="node2 is in cluster shop by now"):
-        removing.plan(RUNNING, [gone], [left])
+        cluster_remove.plan(RUNNING, [gone], [left])
 
 
 def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -271,9 +272,11 @@ def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monke
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
     told: list[list[str]] = []
-    monkeypatch.setattr(removing, "_find_absent_hosts", lambda *given, **_: told.append([h.name for h in given[-1]]))
-    monkeypatch.setattr(removing, "plan", lambda *_: Plan([], []))
-    removing.remove(Told(), RUNNING, hosts, ["node2"], force=True)
+    monkeypatch.setattr(
+        cluster_remove, "_find_absent_hosts", lambda *given, **_: told.append([h.name for h in given[-1]])
+    )
+    monkeypatch.setattr(cluster_remove, "plan", lambda *_: Plan([], []))
+    cluster_remove.remove(Told(), RUNNING, hosts, ["node2"], force=True)
     assert told == [["node1", "node3"]]
 
 
@@ -298,8 +301,8 @@ def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool 
         said = cib.replace(status, "") if "configure" in words else status * (host is serving)
         return subprocess.CompletedProcess([], int(not said), said.encode())
 
-    monkeypatch.setattr(witness, "run_hashell_on", elsewhere)
-    monkeypatch.setattr(removing, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
+    monkeypatch.setattr(peer_cib, "run_hashell_on", elsewhere)
+    monkeypatch.setattr(cluster_remove, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
 
 
 @pytest.mark.parametrize("online", [True, False])
@@ -309,7 +312,7 @@ def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
     """The first of the others is stopped, and knows nothing."""
     gone, stopped, left = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
     _answers_on(monkeypatch, left, online=online)
-    plan, told = removing.plan(RUNNING, [gone], [stopped, left]), Told()
+    plan, told = cluster_remove.plan(RUNNING, [gone], [stopped, left]), Told()
     assert "  have the ring of node3 read it" in plan.lines()
     with pytest.raises(HashellError, match="web would go on running on node2|web may still run there"):
         execute_plan(plan, told)
@@ -320,7 +323,7 @@ def test_the_last_node_that_serves_is_not_stopped_for_nothing(tmp_path: Path, mo
     gone, stopped = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     _answers_on(monkeypatch, gone)
     with pytest.raises(HashellError, match="none of the nodes that stay"):
-        execute_plan(removing.plan(RUNNING, [gone], [stopped]), Told())
+        execute_plan(cluster_remove.plan(RUNNING, [gone], [stopped]), Told())
     assert not any("cluster stop" in asked for asked in gone.asked)
 
 
@@ -344,10 +347,10 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
             "_start": lambda *_: 0,
         },
     ).items():
-        monkeypatch.setattr(joining, name, work)
+        monkeypatch.setattr(cluster_join, name, work)
     monkeypatch.setattr(conffile, "reload", lambda host: reloaded.append(host.name))
     again = JoinTarget(one, CorosyncText(full), ["192.0.2.12"], None)
-    execute_plan(joining.plan(RUNNING, Options(), again), Told())
+    execute_plan(cluster_join.plan(RUNNING, Options(), again), Told())
     assert three.settings.corosync_conf.read_text() == full and reloaded == ["node1"]
 
 
@@ -379,19 +382,19 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
             "_restore": undo("role"),
         },
     ).items():
-        monkeypatch.setattr(moving, name, work)
+        monkeypatch.setattr(relocation, name, work)
     with pytest.raises(KeyboardInterrupt):
-        moving._move_and_wait(cast(Session, live), "p", cast(Move, move))
+        relocation._move_and_wait(cast(Session, live), "p", cast(Move, move))
     with pytest.raises(KeyboardInterrupt):
-        moving.restart(cast(Session, live), ["p"])
+        relocation.restart(cast(Session, live), ["p"])
     assert done == ["left", "role"] and not ends
 
 
 def test_sbd_is_ended_on_all_nodes(monkeypatch: pytest.MonkeyPatch, ends: list[int]) -> None:
     monkeypatch.setattr(fencing, "delete_devices", lambda *_: None)
-    monkeypatch.setattr(applying, "map_hosts", lambda *_: press_all())
+    monkeypatch.setattr(rollout, "map_hosts", lambda *_: press_all())
     told = Told()
-    execute_plan(applying.plan_purge(RUNNING, [Host("node1", NodeSettings())], []), told)
+    execute_plan(rollout.plan_purge(RUNNING, [Host("node1", NodeSettings())], []), told)
     assert "sbd is ended on node1" in told[0] and not ends
 
 

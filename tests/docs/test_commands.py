@@ -10,7 +10,7 @@ import shlex
 
 import pytest
 
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse.parser import CrmParser
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, Level
 from tests.docs.walkthroughs import Walkthrough

@@ -12,7 +12,7 @@ from unittest import mock
 import pytest
 
 from hashell.cli import main
-from hashell.stack.embedded.firstcib import first_cib
+from hashell.stack.embedded.initial_cib import first_cib
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 EMPTY = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0"

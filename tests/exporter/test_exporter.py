@@ -16,7 +16,7 @@ from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import main, serve
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.values import set_option
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster
 
 

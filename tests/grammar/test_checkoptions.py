@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.check import check_objects
-from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
+from hashell.grammar.checks.semantic import check_objects
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from tests.grammar.sentences.constraints import configured
 
 

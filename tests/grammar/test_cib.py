@@ -9,7 +9,7 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selection import find_indirectly_affected
 
 

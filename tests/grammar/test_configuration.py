@@ -9,12 +9,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from lxml import etree
 
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.objects import delete, erase, rename
 from hashell.grammar.edit.operations import add_monitor
 from hashell.grammar.ids import IdStore
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selection import select
 from hashell.model.diagnostics import HashellError
 from tests.conformance import crm_vectors
@@ -193,7 +193,7 @@ PAIRS = st.dictionaries(st.sampled_from(["p1", "p2", "x-y"]), VALUES, max_size=3
 def test_text_survives_a_round_trip(
     params: dict[str, dict[str, str]], pairs: list[tuple[str, str]], meta: dict[str, str]
 ) -> None:
-    from hashell.grammar.quoting import name_value
+    from hashell.grammar.render.quoting import name_value
 
     lines = [
         " ".join([f"primitive {n} Dummy", *(["params"] if v else []), *(name_value(k, x) for k, x in v.items())])
@@ -212,8 +212,8 @@ def test_text_survives_a_round_trip(
 
 
 def test_a_comment_before_levels_for_every_node_is_kept() -> None:
-    from hashell.grammar.apply import Mode, apply_statements
-    from hashell.grammar.parser import CrmParser
+    from hashell.grammar.edit.apply import Mode, apply_statements
+    from hashell.grammar.parse.parser import CrmParser
 
     config = Configuration(
         etree.fromstring(

@@ -11,13 +11,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
-from hashell.grammar import plain
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines, split_words
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse import fast_path
+from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.tree import KEYWORDS
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from tests.conformance import crm_vectors
 from tests.conformance.scheduler_runner import cases_dir
 
@@ -65,7 +65,7 @@ PARSER = CrmParser()
 
 def grammar(keyword: str, words: list, monkeypatch: pytest.MonkeyPatch) -> object:
     with monkeypatch.context() as patch:
-        patch.setattr("hashell.grammar.parser.parse_simple_statement", lambda keyword, words: None)
+        patch.setattr("hashell.grammar.parse.parser.parse_simple_statement", lambda keyword, words: None)
         return PARSER._run(keyword, words)
 
 
@@ -84,13 +84,15 @@ def pieces(text: str) -> list[tuple[str, list]]:
 @pytest.mark.parametrize("line", PLAIN.splitlines())
 def test_plain_statements_are_read_as_by_the_grammar(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
     ((keyword, words),) = pieces(line)
-    assert plain.parse_simple_statement(keyword, [w.text for w in words[1:]]) == grammar(keyword, words, monkeypatch)
+    assert fast_path.parse_simple_statement(keyword, [w.text for w in words[1:]]) == grammar(
+        keyword, words, monkeypatch
+    )
 
 
 @pytest.mark.parametrize("line", LEFT.splitlines())
 def test_everything_else_is_left_to_the_grammar(line: str) -> None:
     ((keyword, words),) = pieces(line)
-    assert plain.parse_simple_statement(keyword, [w.text for w in words[1:]]) is None
+    assert fast_path.parse_simple_statement(keyword, [w.text for w in words[1:]]) is None
 
 
 def test_every_statement_of_the_vectors_and_examples(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -99,7 +101,7 @@ def test_every_statement_of_the_vectors_and_examples(monkeypatch: pytest.MonkeyP
     read = 0
     for name, text in texts.items():
         for keyword, words in pieces(text):
-            found = plain.parse_simple_statement(keyword, [w.text for w in words[1:]])
+            found = fast_path.parse_simple_statement(keyword, [w.text for w in words[1:]])
             if found is not None:
                 assert found == grammar(keyword, words, monkeypatch), name
                 read += 1
@@ -116,7 +118,7 @@ WORDS = st.sampled_from([
 def test_any_words(keyword: str, texts: list[str]) -> None:
     from hashell.grammar.lines import words_as_line
 
-    found = plain.parse_simple_statement(keyword, texts)
+    found = fast_path.parse_simple_statement(keyword, texts)
     if found is None:
         return
     patch = pytest.MonkeyPatch()
@@ -142,7 +144,7 @@ def test_what_it_says_to_be_plain_survives_being_written(
         style = config.style()
         for element in config.objects():
             bare = config.normalised(element)
-            if style.referenced or not plain.is_round_trip_safe(bare):
+            if style.referenced or not fast_path.is_round_trip_safe(bare):
                 continue
             plain_ones += 1
             with monkeypatch.context() as patch:
@@ -175,9 +177,9 @@ def test_what_is_not_plain(change: object) -> None:
         'name="x" value="1"/></instance_attributes><operations><op id="o" name="monitor" interval="10s"/></operations>'
         "</primitive>"
     )
-    assert plain.is_round_trip_safe(element)
+    assert fast_path.is_round_trip_safe(element)
     change(element)  # type: ignore[operator]
-    assert not plain.is_round_trip_safe(element)
+    assert not fast_path.is_round_trip_safe(element)
 
 
 @given(st.text(alphabet="ab '\"\\=\t#é\x1f", max_size=24))

@@ -17,7 +17,7 @@ from hashell.health.context import Context, Scope
 from hashell.health.results import Report, State
 from hashell.health.runner import run_checks
 from hashell.status.board.problems import problems_of
-from hashell.tui.healthwatch import HealthWatch
+from hashell.tui.sources.health_watch import HealthWatch
 from tests.hashellcommand import Hashell
 from tests.health.conftest import Settle
 

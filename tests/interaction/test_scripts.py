@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from tests.simulation.perfect import PerfectWorld
 
 SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))

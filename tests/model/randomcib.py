@@ -6,7 +6,7 @@ import random
 
 from lxml import etree
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 
 BASE = (
     '<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="5" num_updates="7" admin_epoch="0" '

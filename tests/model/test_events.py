@@ -11,7 +11,7 @@ import pytest
 from hashell.model.events import Event, EventId, decode_line
 from hashell.stack.journal import send_record
 from hashell.stack.logfile import LineFormatter
-from hashell.stack.repeats import RepeatFilter
+from hashell.stack.repeat_filter import RepeatFilter
 from hashell.status.history.logtext import Clock, LogLine, read_lines
 
 

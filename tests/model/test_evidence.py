@@ -8,12 +8,12 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
-from hashell.model import acl
-from hashell.model.excerpts import MAX_LENGTH, MAX_LINES, extract_excerpt, summarize
+from hashell.model.cib import acl
 from hashell.model.operation import Operation, OperationResult, evidence
 from hashell.model.operation.history import AgentTraits, record
+from hashell.model.text.excerpts import MAX_LENGTH, MAX_LINES, extract_excerpt, summarize
 from hashell.ra.redaction import extract_evidence
-from hashell.status.board.fenced import find_causes
+from hashell.status.board.recent_fencing import find_causes
 
 
 def fail(output: str, action: str = "stop", **parameters: str) -> Operation:

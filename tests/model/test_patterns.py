@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import hashell
-from hashell.model.patterns import PatternError, compile_posix, compile_re2
+from hashell.model.values.patterns import PatternError, compile_posix, compile_re2
 
 _EXTENDED = 1  #: REG_EXTENDED
 _PIECES = [
@@ -145,7 +145,7 @@ def test_re_gets_no_expression_of_others() -> None:
     root = Path(hashell.__file__).parent
     sources = {str(path.relative_to(root)): path.read_text() for path in sorted(root.rglob("*.py"))}
     found = {path: _foreign(text) for path, text in sources.items()}
-    assert {path: lines for path, lines in found.items() if lines} == {}, "use model/patterns.py"
+    assert {path: lines for path, lines in found.items() if lines} == {}, "use model/values/patterns.py"
 
 
 def test_the_look_at_our_source_finds_what_it_is_for() -> None:

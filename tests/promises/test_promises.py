@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.release import FEATURE_SET, VERSION
-from hashell.model.sections import HIGHEST_SCHEMA
 from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION
 from tests.promises.today import TODAY
 

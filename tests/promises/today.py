@@ -21,9 +21,9 @@ from hashell.exporter import health
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import build_parser as exporter
-from hashell.model.featureset import effective_feature_set
+from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.schema import schema_names
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.shell.commandline import option_names
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.simulate import build_parser as simulate

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agentmeta import parse_metadata
+from hashell.model.agent_metadata import parse_metadata
 from hashell.ra import bundled
 from hashell.ra.agent import FenceResult
 from hashell.ra.fence import FenceAgents

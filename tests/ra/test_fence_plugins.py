@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agentmeta import parse_metadata
+from hashell.model.agent_metadata import parse_metadata
 from hashell.ra import fence
 from hashell.ra.fence import FenceAgents
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.diagnostics import HashellError
 from hashell.ra import shutdownorder
 from hashell.ra.agent import AgentId, AgentJob

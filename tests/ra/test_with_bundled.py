@@ -10,7 +10,7 @@ import pytest
 from hashell.ra.agent import AgentId
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.prepare import foreign_server
+from hashell.stack.supervisor.startup_checks import foreign_server
 from hashell.stack.wire.ipc.frame import abstract_address
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.cli import PROGRAMS, main
 from hashell.settings import NodeSettings
-from hashell.shell.commands import status
+from hashell.shell.commands.toplevel import status
 from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import Hashell
 

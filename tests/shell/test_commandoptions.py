@@ -10,11 +10,11 @@ import pytest
 from lxml import etree
 
 from hashell.shell import commands
+from hashell.shell.classification import classify_command
 from hashell.shell.commandline import parse_options
 from hashell.shell.commandoptions import Option, OptionError, parse_arguments
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import iter_unique_levels
-from hashell.shell.meaning import classify_command
 from tests.hashellcommand import Hashell
 
 OPTIONS = (Option("-y --yes", ""), Option("-n --name", "", "NAME"), Option("--nodes", "", "N", implied="3"))

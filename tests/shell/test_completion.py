@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.candidates import Candidate
-from hashell.authoring.typed import split_partial
+from hashell.authoring.partial_input import split_partial
 from hashell.shell.completion import complete
 from hashell.shell.completionscripts import SHELLS, completion_script
 from hashell.shell.completionvalues import SessionValues

@@ -14,10 +14,10 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import nodes, roles, values
 from hashell.model.diagnostics import HashellError
-from hashell.shell.commands.freeing import confirm_edit
+from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
 from hashell.shell.session import Session
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.leaving import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
+from hashell.status.simulation.impact import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 

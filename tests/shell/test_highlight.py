@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.authoring.knowledge import CompletionCache, Snapshot
-from hashell.authoring.marks import first_error_span, paint
+from hashell.authoring.completion_cache import CompletionCache, Snapshot
+from hashell.authoring.highlighting import first_error_span, paint
 from hashell.grammar.configuration import Configuration
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Level

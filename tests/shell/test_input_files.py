@@ -8,7 +8,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.grammar.cib import Cib
-from hashell.model.inputlimits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
+from hashell.model.text.input_limits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
 from hashell.shell import batch
 from hashell.shell.session import Session
 from tests.hashellcommand import CIB, Hashell

@@ -18,8 +18,8 @@ from prompt_toolkit.document import Document
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
-from hashell.authoring.knowledge import CompletionCache
-from hashell.authoring.typed import join_continuations, needs_continuation
+from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.partial_input import join_continuations, needs_continuation
 from hashell.shell.completionvalues import SessionValues
 from hashell.shell.interactive import Prompt, TableCompleter, fuzzy_search, history_file, run_interactive
 from hashell.shell.promptreader import PromptReader

@@ -116,7 +116,7 @@ def test_an_impossible_move_says_why_and_cleans_up() -> None:
 
 def test_an_interrupted_restart_leaves_nothing_behind() -> None:
     before = run("configure", "show").out
-    with patch("hashell.shell.commands.moving.wait_for_transition", side_effect=KeyboardInterrupt):
+    with patch("hashell.shell.commands.resource.relocation.wait_for_transition", side_effect=KeyboardInterrupt):
         assert run("resource", "restart", "p").code == 130
     assert run("configure", "show").out == before
     assert run("cluster", "wait_for_startup", "60").code == 0
@@ -124,7 +124,7 @@ def test_an_interrupted_restart_leaves_nothing_behind() -> None:
 
 def test_an_interrupted_move_gets_there() -> None:
     goal = other("p")
-    with patch("hashell.shell.commands.moving.wait_for_transition", side_effect=KeyboardInterrupt):
+    with patch("hashell.shell.commands.resource.relocation.wait_for_transition", side_effect=KeyboardInterrupt):
         assert run("resource", "move", "p", goal).code == 130
     assert run("cluster", "wait_for_startup", "60").code == 0
     assert other("p") != goal

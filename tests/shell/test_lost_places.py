@@ -6,7 +6,7 @@ from typing import cast
 
 import pytest
 
-from hashell.shell.commands import moving
+from hashell.shell.commands.resource import relocation
 from hashell.shell.session import Session
 from hashell.status.board.views import Board, NodeView, ResourceView
 
@@ -36,12 +36,12 @@ class Standing:
     ],
 )
 def test_a_lost_node_need_not_stop_what_runs_elsewhere(before: list[str], after: list[str], left: list[str]) -> None:
-    assert moving._still_active_on(cast("Session", Standing(*after)), "web", before) == left
+    assert relocation._still_active_on(cast("Session", Standing(*after)), "web", before) == left
 
 
 def test_who_runs_elsewhere_after_a_restart_is_told() -> None:
     cluster = Standing("node1")
-    moving.report_moved(cast("Session", cluster), {"web": ["node1"]})
+    relocation.report_moved(cast("Session", cluster), {"web": ["node1"]})
     assert not cluster.notes
-    moving.report_moved(cast("Session", cluster), {"web": ["node2"]})
+    relocation.report_moved(cast("Session", cluster), {"web": ["node2"]})
     assert cluster.notes == ["web ran on node2, and runs on node1 now"]

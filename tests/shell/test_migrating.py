@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.migration.order import RollingJob
+from hashell.deploy.migration.saved_job import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands import migrating, upgrading
+from hashell.shell.commands.cluster import migration, upgrade
 from tests.hashellcommand import parse_words
 
 HOSTS = [Host(name, NodeSettings()) for name in ("node1", "node2")]
@@ -28,7 +28,7 @@ BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"
 )
 def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        migrating._parse(parse_words("cluster migrate", words))
+        migration._parse(parse_words("cluster migrate", words))
 
 
 @pytest.mark.parametrize(
@@ -42,11 +42,11 @@ def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
 )
 def test_wrong_words_of_upgrade(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        upgrading._parse(parse_words("cluster upgrade", words))
+        upgrade._parse(parse_words("cluster upgrade", words))
 
 
 def ordered(words: list[str], begun: RollingJob | None = None) -> RollingJob:
-    return migrating._build_request(migrating._parse(parse_words("cluster migrate", words)), begun, HOSTS)
+    return migration._build_request(migration._parse(parse_words("cluster migrate", words)), begun, HOSTS)
 
 
 def test_what_was_begun_goes_on_or_is_turned_round() -> None:
@@ -65,7 +65,7 @@ def test_a_turn_that_was_broken_off_comes_first() -> None:
     with pytest.raises(HashellError, match="the turn of node2 was broken off"):
         ordered(["--to", "hashell", "node1"], BEGUN)
     with pytest.raises(HashellError, match="a migration was broken off"):
-        upgrading._build_request(upgrading._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
+        upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
     with pytest.raises(HashellError, match="an upgrade was broken off"):
         ordered(["--to", "hashell"], RollingJob("run", ["node1"]))
 
@@ -77,6 +77,4 @@ def test_a_machine_that_was_taken_out_in_its_turn_is_not_waited_for() -> None:
 
 def test_a_release_that_is_not_there(tmp_path: Path) -> None:
     with pytest.raises(HashellError, match="there is no"):
-        upgrading._build_request(
-            upgrading._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS
-        )
+        upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS)

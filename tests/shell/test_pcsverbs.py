@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.shell.meaning import classify_command
+from hashell.shell.classification import classify_command
 from hashell.shell.pcsverbs import EQUIVALENTS
 from tests.hashellcommand import CIB, Hashell, parse_words
 

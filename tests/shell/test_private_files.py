@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.model.secrets import redact_named_values
-from hashell.shell.commands.report import _redact, _redact_key
+from hashell.shell.commands.history.report import _redact, _redact_key
 from hashell.shell.crash import report_crash
 from hashell.shell.interactive import _open_history, history_file
 from hashell.shell.reportoptions import read_options

@@ -9,7 +9,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.deploy import node
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.corosync.clients import CmapClient
 from hashell.stack.wire.ipc.client import IpcError
 

@@ -18,7 +18,7 @@ from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.ring.lease import LeaseView
 from tests.hashellcommand import Hashell
-from tests.model.coverage.test_coverage import cib
+from tests.model.lease_policy.test_coverage import cib
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0

@@ -11,7 +11,7 @@ import pytest
 from runningcib import let_run
 
 from hashell.client.file import CibFile
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.shell.session import Session
 from hashell.status.board.views import Board, NodeView
 from tests.hashellcommand import Hashell

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from hashell.client.source import FileSource
-from hashell.model.xmltext import parse
-from hashell.tui.action import Action
-from hashell.tui.operator import ClusterChangeExecutor
+from hashell.model.text.xml_format import parse
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.executor import ClusterChangeExecutor
 from tests.hashellcommand import Hashell
 from tests.terminal import Terminal
 

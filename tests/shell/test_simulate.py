@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.simulate import main
 
 CIB = """<cib validate-with="pacemaker-3.10" have-quorum="1"><configuration><crm_config>

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.simulate import main
 
 _GOOD = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-3.10" epoch="1" num_updates="0" admin_epoch="0"

@@ -12,13 +12,13 @@ from lxml import etree
 from hashell.client.fencing import FencingEvent
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.goals import Goal, State
 from hashell.shell.waiting import Baseline, wait_for_transition
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
-from tests.status.board.test_wanted import without
+from tests.status.board.test_inactive_resources import without
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0

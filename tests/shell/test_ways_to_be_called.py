@@ -12,7 +12,7 @@ import pytest
 
 from hashell.client.source import LiveSource
 from hashell.client.undo.record import Record
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.batch import run_arguments
 from hashell.shell.session import Session
 from hashell.stack.embedded import EmbeddedCluster

@@ -129,7 +129,7 @@ def test_a_stopped_embedded_cluster_is_what_is_started(
     (tmp_path / "embedded" / "cluster.json").write_text(Plan(nodes=2, port=5600, prefix="hnone.").to_json())
     monkeypatch.setattr(EmbeddedCluster, "start", _start)
     monkeypatch.setattr("hashell.deploy.node.start", lambda _tell: pytest.fail("the machine"))
-    monkeypatch.setattr("hashell.shell.commands.cluster._is_node", lambda: False)
+    monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle._is_node", lambda: False)
     started = stopped("cluster", "start")
     assert started.code == 0 and "2 embedded nodes run: node1 node2" in started.out
 
@@ -139,7 +139,7 @@ def test_on_a_node_of_a_real_cluster_the_machine_is_started(
 ) -> None:
     (tmp_path / "embedded" / "cluster.json").write_text(Plan(nodes=2, port=5600, prefix="hnone.").to_json())
     monkeypatch.setattr(EmbeddedCluster, "start", lambda _cluster: pytest.fail("embedded nodes"))
-    monkeypatch.setattr("hashell.shell.commands.cluster._is_node", lambda: True)
+    monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle._is_node", lambda: True)
     monkeypatch.setattr("hashell.deploy.node.start", lambda _tell: None)
     assert stopped("cluster", "start").code == 0
 
@@ -163,7 +163,7 @@ def test_a_machine_without_a_ring_is_not_called_a_stopped_node(
     alone: Hashell, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     own = NodeSettings(corosync_conf=tmp_path / "corosync.conf", run_dir=tmp_path, ipc_prefix="hnone-")
-    monkeypatch.setattr("hashell.shell.commands.cluster.NodeSettings", lambda: own)
+    monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle.NodeSettings", lambda: own)
     assert "this machine: not a cluster node\n" in alone("cluster", "status").out
     own.corosync_conf.touch()
     assert "this machine: stopped\n" in alone("cluster", "status").out

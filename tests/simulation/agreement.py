@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.election.core import ElectionState
 from tests.simulation.sites import REPLICATED
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from hashell.model.document import CallOption, empty_cib
+from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.request.apply import CibRequest, RequestContext, perform
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from tests.simulation.agreement import disagreement, mark
 from tests.simulation.cluster import Cluster, Layout, Violation
 from tests.simulation.sites import COLD, DATABASE, WARM, Site, pairs

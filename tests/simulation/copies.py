@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from lxml import etree
 
-from hashell.model.document import CallOption, copy_tree
+from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext
 from hashell.model.request.status import execute_request
 

@@ -11,8 +11,8 @@ from typing import Protocol
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd import effects as fx

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.coverage.nodes import is_member
+from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation import Operation, TransitionKey
 from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase

@@ -18,7 +18,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.lease.core import Lease
 from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.effects import QuorumChanged
-from hashell.stack.membership.terms.core import KEYS, RingLease
+from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from tests.simulation.network import RingNetwork

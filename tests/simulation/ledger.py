@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.stack.wire.cib import messages
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.guard import ORDERED_AT
 from hashell.ra.agent import AgentJob

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.model.version import CibVersion
+from hashell.model.cib.version import CibVersion
 from hashell.stack.wire.stonithd.operation import FenceOp
 from tests.simulation.node import Node
 from tests.simulation.telling import Teller

@@ -7,10 +7,10 @@ from collections.abc import Callable, Collection
 
 from lxml import etree
 
-from hashell.model.document import CallOption, empty_cib
+from hashell.model.cib.document import CallOption, empty_cib
+from hashell.model.cib.version import CibVersion
 from hashell.model.request.apply import CibRequest as Request
 from hashell.model.request.apply import RequestContext, operation_kind, perform, perform_query
-from hashell.model.version import CibVersion
 from hashell.stack.crmd.fsa import State
 from hashell.stack.effects import AskCib
 from tests.simulation.host import ControllerHost, Machine

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.dates import local_now
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
+from hashell.model.values.dates import local_now
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.unpack.upgrade import upgrade
 

@@ -14,10 +14,10 @@ from copy import deepcopy
 import pytest
 from lxml.etree import SubElement
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
-from hashell.stack.attrd.resuming import values_path
+from hashell.stack.attrd.restart_recovery import values_path
 from hashell.stack.crmd.transition.graph import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages

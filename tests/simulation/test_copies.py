@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from hashell.model.document import CallOption, empty_cib
+from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.request.apply import CibRequest, RequestContext
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from tests.simulation.copies import Copies
 
 

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from hashell.model.document import Rc
+from hashell.model.cib.document import Rc
 from tests.simulation.breeding import Copy
 from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import ClusterScenario

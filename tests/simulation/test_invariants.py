@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.history import NO_UUID
 from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler

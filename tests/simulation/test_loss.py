@@ -9,7 +9,7 @@ import pytest
 from hashell.stack.effects import Effect
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import CpgConfchg, KeyChanged, NodelistChanged, QuorumChanged, VotesNodelist
-from hashell.stack.membership.terms.core import KEYS
+from hashell.stack.membership.lease_terms.core import KEYS
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork

@@ -14,7 +14,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.fencingreasons import FencingReasons, fail_on_fencing
 from tests.status.clusters import cluster
-from tests.tui.test_sources import FailingFencer
+from tests.tui.sources.test_targets import FailingFencer
 
 STOP = '<lrm_rsc_op operation="stop" operation_key="www_stop_0" rc-code="1" op-status="0" exit-reason="will not die"/>'
 

@@ -7,14 +7,14 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.status.board.beside import DaemonState
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display
 from hashell.status.ring.lease import LeaseView
 from hashell.status.takeover import changed_takeovers, takeovers
 from hashell.status.why import explain
-from tests.model.coverage.test_coverage import DB, DISK, HERE, SITE, cib, history
+from tests.model.lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
 
 ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"
 LEASE = LeaseView("held", seconds=0.26)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from hashell.model.dates import format_local_time
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
+from hashell.model.values.dates import format_local_time
 from tests.status.clusters import cluster
 
 #: When the database failed, in seconds before now.

@@ -23,10 +23,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.history.replay import Replay
 from hashell.status.ring.view import LinkView, RingView, Votes
-from hashell.tui.action import Action
 from hashell.tui.app import Monitor
-from hashell.tui.settling import ProgressCallback
-from hashell.tui.sources import MonitorTarget
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.progress import ProgressCallback
+from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.typeahead import TypeAhead
 from tests.patience import DEADLINE
 from tests.status.clusters import cluster

@@ -15,15 +15,15 @@ from textual.widgets import Label, OptionList
 from textual.worker import WorkerFailed
 
 from hashell.client.source import FileSource
-from hashell.model.xmltext import pretty
-from hashell.status.why.story import DetailReport
-from hashell.tui import viewactions
+from hashell.model.text.xml_format import pretty
+from hashell.status.why.details import DetailReport
+from hashell.tui.actions import view_actions
 from hashell.tui.app import Monitor
-from hashell.tui.grid import Grid
-from hashell.tui.prose import Prose
-from hashell.tui.sources import parse_target
-from hashell.tui.start import build
-from hashell.tui.storyview import StoryView
+from hashell.tui.screens.details import StoryView
+from hashell.tui.sources.targets import parse_target
+from hashell.tui.startup import build
+from hashell.tui.widgets.grid import Grid
+from hashell.tui.widgets.wrapped_text import Prose
 from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, header, press, rows, text_of, until
@@ -59,7 +59,7 @@ async def test_a_lost_connection_is_said_at_once_and_its_return_too() -> None:
 
 
 async def test_a_frozen_daemon_is_stale_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.feed.SILENCE_SECONDS", DEADLINE)
+    monkeypatch.setattr("hashell.tui.sources.feed.SILENCE_SECONDS", DEADLINE)
     stage = Stage()
     async with stage.open() as (app, pilot):
         stage.frozen = True
@@ -132,13 +132,13 @@ async def test_the_first_row_offers_what_the_problems_above_it_need() -> None:
 
 
 async def test_a_story_that_comes_late_opens_over_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
-    go_on, read = threading.Event(), viewactions.explain_row
+    go_on, read = threading.Event(), view_actions.explain_row
 
     def slow(*about: Any) -> DetailReport:
         go_on.wait(30)
         return read(*about)
 
-    monkeypatch.setattr(viewactions, "explain_row", slow)
+    monkeypatch.setattr(view_actions, "explain_row", slow)
     async with Stage().open() as (app, pilot):
         for away in ("escape", "2"):
             go_on.clear()
@@ -249,7 +249,7 @@ async def test_slow_computations_do_not_block_the_screen(monkeypatch: pytest.Mon
     def slowly(*_: object) -> None:
         asyncio.run_coroutine_threadsafe(gate.wait(), loop).result()
 
-    monkeypatch.setattr("hashell.tui.viewactions.lose_node", slowly)
+    monkeypatch.setattr("hashell.tui.actions.view_actions.lose_node", slowly)
     async with stage.open() as (app, pilot):
         app.grid().go_to("(nodes)", "node1")
         await press(pilot, "w", "down")

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 import pytest
 
-from hashell.tui.header import footer_text
+from hashell.tui.editor.keys import COMMANDS as OF_THE_STUDIO
 from hashell.tui.keys import COMMANDS, Command, commands_for_tab
-from hashell.tui.studio.keys import COMMANDS as OF_THE_STUDIO
+from hashell.tui.panes.header import footer_text
 
 
 def named(commands: Sequence[Command], size: tuple[int, int]) -> list[str]:

@@ -11,21 +11,21 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Label
 
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.status.history.records import stored_records
 from hashell.status.history.replay import Replay
-from hashell.tui.action import Action
 from hashell.tui.app import Monitor
-from hashell.tui.clusterlist import ClusterList
-from hashell.tui.dialogs import Choose, Confirm, TypeName
-from hashell.tui.finding.findbox import FindBox
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.progress import ProgressCallback
+from hashell.tui.editor.pages import FencingScreen
+from hashell.tui.editor.screen import Studio
+from hashell.tui.history.history_screen import PastView
 from hashell.tui.keys import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key
-from hashell.tui.pages import Help, Page
-from hashell.tui.past.pastview import PastView
-from hashell.tui.settling import ProgressCallback
-from hashell.tui.storyview import StoryView
-from hashell.tui.studio.pages import FencingScreen
-from hashell.tui.studio.screen import Studio
+from hashell.tui.screens.cluster_list import ClusterList
+from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.dialogs import Choose, Confirm, TypeName
+from hashell.tui.screens.text_pages import Help, Page
+from hashell.tui.search.find_box import FindBox
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, drawn, header, press, rows, until
 

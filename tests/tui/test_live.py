@@ -18,10 +18,10 @@ from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
 from hashell.stack.supervisor.marked import marked_processes
 from hashell.status.board.build import read_board
-from hashell.tui.action import Action
 from hashell.tui.app import Monitor
-from hashell.tui.operator import ClusterChangeExecutor
-from hashell.tui.sources import target_for_source
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.executor import ClusterChangeExecutor
+from hashell.tui.sources.targets import target_for_source
 from tests.tui.stage import header, press, rows, until
 
 pytestmark = pytest.mark.timeout(600)

@@ -14,12 +14,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import Refused
 from hashell.client.source import FileSource
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse, pretty
-from hashell.tui.action import Action
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import parse, pretty
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.executor import ClusterChangeExecutor
 from hashell.tui.main import disable_flow_control, main
-from hashell.tui.operator import ClusterChangeExecutor
 from hashell.tui.web import monitor_command
 from tests.status.clusters import cluster
 
@@ -160,7 +160,7 @@ def test_where_no_cluster_runs_one_can_be_drawn(
     def nobody(*_: object) -> None:
         raise HashellError(Refused(what="looking", reason="nobody is there"), exit_code=ExitCode.DISCONNECT)
 
-    monkeypatch.setattr("hashell.tui.start.prepare_monitor", nobody)
+    monkeypatch.setattr("hashell.tui.startup.prepare_monitor", nobody)
     assert main(["--plain"]) == ExitCode.DISCONNECT
     assert "hashell monitor --new" in capsys.readouterr().err
 

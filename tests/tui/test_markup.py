@@ -11,14 +11,14 @@ from textual.widgets import OptionList
 
 import hashell.tui
 from hashell.client.diagnostics import failed
-from hashell.status.why.story import DetailReport
-from hashell.tui.action import Action
-from hashell.tui.dialogs import Choose
-from hashell.tui.settling import ProgressCallback
-from hashell.tui.storyview import StoryView
+from hashell.status.why.details import DetailReport
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.progress import ProgressCallback
+from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.dialogs import Choose
 from tests.status.clusters import cluster
+from tests.tui.editor.desk import shown
 from tests.tui.stage import Stage, press, until
-from tests.tui.studio.desk import shown
 
 SAID = "Couldn't mount device [/dev/sdb1] as [/srv]"
 #: Widgets of Textual that take a text for markup if they are not told otherwise.

@@ -8,9 +8,9 @@ import pytest
 
 from hashell.model.events import EventId
 from hashell.tui.app import Monitor
-from hashell.tui.beside import Beside, DetailRequest, truncate_lines
-from hashell.tui.prose import render_lines
-from hashell.tui.tabs import COLUMNS
+from hashell.tui.panes.detail_pane import Beside, DetailRequest, truncate_lines
+from hashell.tui.panes.tabs import COLUMNS
+from hashell.tui.widgets.wrapped_text import render_lines
 from tests.status.clusters import cluster
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, drawn, header, press, rows, until
@@ -91,7 +91,7 @@ async def test_the_pane_follows_the_cluster_where_its_row_stays_the_same() -> No
 
 async def test_a_story_that_is_older_than_the_table_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     stage, known, answer = Stage(), threading.Event(), DetailRequest.answer
-    monkeypatch.setattr("hashell.tui.beside._OUTDATED_SECONDS", 0.01)
+    monkeypatch.setattr("hashell.tui.panes.detail_pane._OUTDATED_SECONDS", 0.01)
 
     def late(question: DetailRequest) -> list[str]:
         if question.row.subject == "db":

@@ -9,9 +9,9 @@ import pytest
 from textual.pilot import Pilot
 
 from hashell.tui.app import Monitor
-from hashell.tui.beside import Beside, Lines
-from hashell.tui.feed import Feed
-from hashell.tui.storyview import StoryView
+from hashell.tui.panes.detail_pane import Beside, Lines
+from hashell.tui.screens.details import StoryView
+from hashell.tui.sources.feed import Feed
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, until
 

@@ -8,8 +8,8 @@ from textual.widgets import Label
 
 from hashell.tui.app import Monitor
 from tests.status.clusters import cluster
+from tests.tui.editor.desk import cib_file, monitor
 from tests.tui.stage import press, rows, text_of, until
-from tests.tui.studio.desk import cib_file, monitor
 
 
 def question(app: Monitor) -> str:

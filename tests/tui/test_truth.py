@@ -8,18 +8,18 @@ import pytest
 from lxml import etree
 
 from hashell.client.source import FileSource
+from hashell.status.board.pending_starts import GRACE, group_pending_starts
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.starting import GRACE, group_pending_starts
 from hashell.status.live.reader import Reader
 from hashell.tui.app import Monitor
-from hashell.tui.beside import Beside
-from hashell.tui.header import problems_text
-from hashell.tui.sources import target_for_source
+from hashell.tui.panes.detail_pane import Beside
+from hashell.tui.panes.header import problems_text
+from hashell.tui.sources.targets import target_for_source
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive
-from tests.status.board.test_starting import NOW as JUST_NOW
-from tests.status.board.test_starting import committed
-from tests.status.board.test_wanted import dead, without
+from tests.status.board.test_inactive_resources import dead, without
+from tests.status.board.test_pending_starts import NOW as JUST_NOW
+from tests.status.board.test_pending_starts import committed
 from tests.status.clusters import cluster
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, header, press, text_of, until
@@ -173,7 +173,7 @@ async def test_a_start_that_does_not_come_becomes_a_problem_by_itself(monkeypatc
         return shot
 
     monkeypatch.setattr("tests.tui.stage.Source.snapshot", look)
-    monkeypatch.setattr("hashell.tui.feed.GRACE", -1)
+    monkeypatch.setattr("hashell.tui.sources.feed.GRACE", -1)
     stage = Stage(cib)
     async with stage.open() as (app, pilot):
         await until(pilot, lambda: "vip does not run" in text_of(app, "#problems-line"))
@@ -187,7 +187,7 @@ def test_what_is_starting_stands_where_problems_would() -> None:
 
 
 async def test_who_is_not_heard_is_not_said_to_have_no_problems(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.view.problems_of", lambda board: [])
+    monkeypatch.setattr("hashell.tui.cluster_view.problems_of", lambda board: [])
     stage = Stage()
     async with stage.open() as (app, pilot):
         assert text_of(app, "#problems-line") == "no problems"

@@ -10,12 +10,12 @@ from textual import events
 
 from hashell.tui import typeahead
 from hashell.tui.app import Monitor
-from hashell.tui.dialogs import Confirm, TypeName
-from hashell.tui.studio.formview import FormView
-from hashell.tui.studio.review import Review
-from hashell.tui.studio.screen import Studio
+from hashell.tui.editor.form_view import FormView
+from hashell.tui.editor.review import Review
+from hashell.tui.editor.screen import Studio
+from hashell.tui.screens.dialogs import Confirm, TypeName
+from tests.tui.editor.desk import cib_file, monitor, shown, studio
 from tests.tui.stage import Stage, press, until
-from tests.tui.studio.desk import cib_file, monitor, shown, studio
 
 
 @pytest.fixture(autouse=True)

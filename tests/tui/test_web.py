@@ -16,7 +16,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from textual_serve.server import Server
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.stack.interpreter import with_hashell_pythonpath
 from hashell.tui.main import main
 from hashell.tui.web import PAGE, guarded_server

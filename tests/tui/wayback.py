@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.client.source import LiveSource
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings
-from hashell.tui import wayback
+from hashell.tui.screens import commit_confirm
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage
 
@@ -48,5 +48,5 @@ def came_by_address(monkeypatch: pytest.MonkeyPatch) -> tuple[Stage, Guarded]:
     stage = Stage(cib)
     stage.watched = replace(stage.watched, source=LiveSource(NodeSettings(name="node1")))
     monkeypatch.setenv("SSH_CONNECTION", f"192.0.2.1 40000 {ADDRESS} 22")
-    monkeypatch.setattr(wayback.Guard, "arm", guard.arm)
+    monkeypatch.setattr(commit_confirm.Guard, "arm", guard.arm)
     return stage, guard

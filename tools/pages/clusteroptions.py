@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from tools.pages.markdown import GENERATED, code_list, table
 
 _HEAD = f"""# Cluster options

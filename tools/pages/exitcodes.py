@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 
 EXIT_CODES: Mapping[int, str] = {
     ExitCode.OK: "Success, or the answer is yes.",

@@ -13,8 +13,8 @@ from hashell.agenttools.options import Options, duration
 from hashell.client.connect import open_cluster
 from hashell.grammar.cib import Cib
 from hashell.grammar.tree import RESOURCES
-from hashell.model.commandcodes import ExitCode
-from hashell.model.ids import base_name
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
 
 _RESOURCE_OPTIONAL = ("list", "list-raw", "list-operations", "list-all-operations", "cleanup", "refresh", "wait")

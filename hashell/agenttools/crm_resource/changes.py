@@ -14,8 +14,8 @@ from hashell.client.source import find_source
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement, roles, values
 from hashell.grammar.tree import RESOURCES
-from hashell.model.commandcodes import ExitCode
-from hashell.model.ids import base_name
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.ids import base_name
 from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 
 _WAIT_SECONDS = 3600.0

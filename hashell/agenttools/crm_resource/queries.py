@@ -11,11 +11,11 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.grammar.cib import Cib
-from hashell.model.agentcodes import ExecStatus, describe_exec_status
-from hashell.model.commandcodes import ExitCode
-from hashell.model.ids import base_name
-from hashell.model.values import integer_of
-from hashell.model.xmltext import pretty
+from hashell.model.agent_codes import ExecStatus, describe_exec_status
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.workingset import WorkingSet

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.tree import CONTAINERS, RESOURCES, attributes
-from hashell.model.xmltext import canonical
+from hashell.model.text.xml_format import canonical
 
 Element = etree._Element
 NEW, CHANGED, GONE = "+", "~", "-"

@@ -15,9 +15,8 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.authoring.draft.differences import GONE, differences
-from hashell.authoring.draft.kept import DraftStore, ResumedDraft
-from hashell.authoring.draft.log import (
+from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
+from hashell.authoring.draft.command_log import (
     COMMIT,
     DISCARD,
     LoggedCommand,
@@ -25,22 +24,23 @@ from hashell.authoring.draft.log import (
     group_by_commit,
     join_commands,
 )
-from hashell.authoring.draft.overlap import DraftConflict, describe_conflict
-from hashell.authoring.draft.replacing import put_statements
-from hashell.authoring.fencing import check_fencing_loss, check_unused_devices
-from hashell.authoring.interruption import deleted_resources, refuse_deleting_active_nodes
+from hashell.authoring.draft.conflicts import DraftConflict, describe_conflict
+from hashell.authoring.draft.differences import GONE, differences
+from hashell.authoring.draft.replacement import put_statements
+from hashell.authoring.draft.storage import DraftStore, ResumedDraft
+from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.authoring.workspace import Workspace, WorkspaceOptions, is_fatal
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
-from hashell.grammar.apply import Mode
-from hashell.grammar.check import check
+from hashell.grammar.checks.semantic import check
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import objects
+from hashell.grammar.edit.apply import Mode
 from hashell.lightclass import dataclass, replace
+from hashell.model.cib.three_way_merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
-from hashell.model.threeway import MergeConflict, merge
 from hashell.stack.localfiles import read_text
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.candidates import Candidate
-from hashell.authoring.knowledge import Snapshot
+from hashell.authoring.completion_cache import Snapshot
 from hashell.client.connection import Connection
 from hashell.grammar.agents import AgentInfo
 from hashell.ra.catalogue import known_names

@@ -6,15 +6,15 @@ from collections.abc import Iterable, Iterator
 
 from lxml import etree
 
-from hashell.authoring.forms.elementform import ElementForm, Slot, description_slot, free_id, id_slot
+from hashell.authoring.forms.bindings import Attribute, ChildAttributes, Members, Pair
+from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
-from hashell.authoring.forms.optionfields import option_slots, resource_options
-from hashell.authoring.forms.places import Attribute, ChildAttributes, Members, Pair
+from hashell.authoring.forms.option_fields import option_slots, resource_options
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
 from hashell.lightclass import dataclass
-from hashell.model.resourceoptions import CLONE_OPTIONS
+from hashell.model.options.resources import CLONE_OPTIONS
 
 Element = etree._Element
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from hashell.grammar.valuekinds import KINDS
+from hashell.grammar.checks.value_types import KINDS
 from hashell.lightclass import dataclass
 
 #: Kinds whose value has to be one of the choices.

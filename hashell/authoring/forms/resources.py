@@ -6,21 +6,21 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.authoring.forms.elementform import ElementForm, Slot, description_slot, free_id, id_slot
+from hashell.authoring.forms.bindings import Pair, own_sets
+from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
-from hashell.authoring.forms.operationfields import advised_operations, operation_slots
-from hashell.authoring.forms.optionfields import FLAGS, option_field, option_slots, pairs_slot, resource_options
-from hashell.authoring.forms.places import Pair, own_sets
+from hashell.authoring.forms.operation_fields import advised_operations, operation_slots
+from hashell.authoring.forms.option_fields import FLAGS, option_field, option_slots, pairs_slot, resource_options
 from hashell.grammar.agents import AgentDirectory, AgentInfo, Parameter, resolve_agent_name
-from hashell.grammar.checkaddresses import find_virtual_ips, get_listen_parameter
+from hashell.grammar.checks.addresses import find_virtual_ips, get_listen_parameter
+from hashell.grammar.checks.values import kind_of
 from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
-from hashell.grammar.valuetypes import kind_of
 from hashell.lightclass import replace
-from hashell.model.fenceoptions import FENCE_OPTIONS
+from hashell.model.options.fencing import FENCE_OPTIONS
+from hashell.model.options.resources import GUEST_OPTIONS
 from hashell.model.query import Agent, CibQuery
-from hashell.model.resourceoptions import GUEST_OPTIONS
 from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 
 Element = etree._Element

@@ -7,7 +7,7 @@ import re
 from hashell.authoring.keepalived.preprocessor import Preprocessor, input_error
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError, Place
-from hashell.model.inputlimits import MAX_ERRORS, MAX_NESTING
+from hashell.model.text.input_limits import MAX_ERRORS, MAX_NESTING
 
 _TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([^\s{}"]+)')
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from hashell.authoring.keepalived.instances import Instance
-from hashell.grammar.quoting import name_value
-from hashell.model.ids import sanitize_id
+from hashell.grammar.render.quoting import name_value
+from hashell.model.values.ids import sanitize_id
 
 _STICKINESS = 1000  #: above any VRRP priority
 #: Words that the configure language would not read as a resource id in a group or constraint.

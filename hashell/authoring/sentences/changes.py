@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from hashell.grammar.sentences.conditions import DATE, part_of, parts_in
-from hashell.grammar.sentences.phrases import is_pair, names_in, parts_of, then_action
-from hashell.grammar.sentences.pieces import Values, key
-from hashell.grammar.sentences.reading import (
+from hashell.grammar.sentences.constraint_fields import (
     AFTER,
     APART,
     AVOIDS,
@@ -20,6 +18,8 @@ from hashell.grammar.sentences.reading import (
     PREFERS,
     WITH,
 )
+from hashell.grammar.sentences.fragments import Values, key
+from hashell.grammar.sentences.phrases import is_pair, names_in, parts_of, then_action
 
 # The statement keyword for each relation.
 KEYWORDS: Mapping[str, str] = {

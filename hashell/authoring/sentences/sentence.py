@@ -5,18 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from hashell.authoring.forms.elementform import free_id
+from hashell.authoring.forms.element_form import free_id
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.sentences import changes
 from hashell.authoring.sentences.slots import slot_field
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
-from hashell.grammar.render_parts import comments_of
+from hashell.grammar.render.clauses import comments_of
+from hashell.grammar.sentences.constraint_fields import read_constraint_fields
+from hashell.grammar.sentences.fragments import Piece, join_pieces
 from hashell.grammar.sentences.phrases import pieces_of, sentence
-from hashell.grammar.sentences.pieces import Piece, join_pieces
-from hashell.grammar.sentences.reading import read_constraint_fields
-from hashell.grammar.sentences.writing import render_constraint
+from hashell.grammar.sentences.statements import render_constraint
 from hashell.grammar.tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError

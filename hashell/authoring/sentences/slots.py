@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from hashell.authoring.forms.field import Choice, Field
-from hashell.authoring.forms.optionfields import resource_options
+from hashell.authoring.forms.option_fields import resource_options
 from hashell.authoring.sentences.changes import KEYWORDS
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences import phrases
 from hashell.grammar.sentences.conditions import BUILT_IN, DATE, DATE_TESTS, TESTS, TYPES, test_text
-from hashell.grammar.sentences.pieces import Values, key
-from hashell.grammar.sentences.reading import BY_RULE, INFINITY, NODES_WHERE
+from hashell.grammar.sentences.constraint_fields import BY_RULE, INFINITY, NODES_WHERE
+from hashell.grammar.sentences.fragments import Values, key
 from hashell.grammar.tree import keyword_of
 from hashell.lightclass import dataclass
-from hashell.model.scores import add_scores, score, score_text
+from hashell.model.values.scores import add_scores, score, score_text
 
 Pairs = Iterable[tuple[str, str]]
 

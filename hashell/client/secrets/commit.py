@@ -17,7 +17,7 @@ from hashell.client.secrets.nodes import Nodes
 from hashell.client.secrets.update import Update
 from hashell.client.source import LiveSource
 from hashell.lightclass import replace
-from hashell.model.cibsecrets import Secret, add_ban, find_ban, find_owner, is_online, required_secrets
+from hashell.model.cib.secret_references import Secret, add_ban, find_ban, find_owner, is_online, required_secrets
 from hashell.model.diagnostics import Diagnostic
 
 Element = etree._Element

@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.lightclass import dataclass, field
-from hashell.model.cibsecrets import SIGN_SUFFIX, Secret
+from hashell.model.cib.secret_references import SIGN_SUFFIX, Secret
 from hashell.ra.secrets import decode_secret, encode_secret, secrets_folder
 
 #: Separates the answers from whatever a login script prints.

@@ -11,7 +11,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.client.secrets.files import Copy, read_copies
 from hashell.client.secrets.nodes import Nodes
-from hashell.model.cibsecrets import Secret, find_ban, remote_nodes_needing
+from hashell.model.cib.secret_references import Secret, find_ban, remote_nodes_needing
 from hashell.model.diagnostics import HashellError
 
 OK = "ok"

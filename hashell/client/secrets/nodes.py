@@ -12,8 +12,8 @@ from hashell.client.hosts import Host, local_hostname, read_local_conf
 from hashell.client.source import embedded_nodes
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
+from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import HashellError
-from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
 from hashell.settings import NodeSettings
 
 _TIMEOUT = 30.0

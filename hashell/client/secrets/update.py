@@ -10,7 +10,7 @@ from hashell.client.diagnostics import Warned
 from hashell.client.hosts import map_hosts
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
-from hashell.model.cibsecrets import Secret, find_ban, required_secrets
+from hashell.model.cib.secret_references import Secret, find_ban, required_secrets
 from hashell.model.diagnostics import Diagnostic, HashellError
 
 

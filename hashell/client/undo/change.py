@@ -14,10 +14,7 @@ from lxml import etree
 from hashell.client.diagnostics import ChangedSince
 from hashell.grammar.tree import RESOURCES
 from hashell.lightclass import dataclass, replace
-from hashell.model.clusteroptions import SET_BY_CLUSTER
-from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import redact_pair_value
-from hashell.model.threeway import (
+from hashell.model.cib.three_way_merge import (
     MergeConflict,
     are_elements_equal,
     children_by_key,
@@ -26,7 +23,10 @@ from hashell.model.threeway import (
     merge,
     owner_of,
 )
-from hashell.model.version import CibVersion
+from hashell.model.cib.version import CibVersion
+from hashell.model.diagnostics import HashellError
+from hashell.model.options.cluster import SET_BY_CLUSTER
+from hashell.model.secrets import redact_pair_value
 
 Element = etree._Element
 _NAMED = 4

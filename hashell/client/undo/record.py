@@ -24,9 +24,9 @@ from hashell.client.login import describe_user
 from hashell.client.source import FileSource, Source
 from hashell.client.undo.change import Change, change_between, is_past
 from hashell.lightclass import replace
-from hashell.model.threeway import merge
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse, replace_invalid_xml
+from hashell.model.cib.three_way_merge import merge
+from hashell.model.cib.version import CibVersion
+from hashell.model.text.xml_format import compact, parse, replace_invalid_xml
 
 Element = etree._Element
 #: How many changes are kept, how many bytes they may take, and for how many clusters and files.

@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 from hashell.client.diagnostics import Warned
 from hashell.client.hosts import Host, map_hosts
 from hashell.deploy.migration import stacks
-from hashell.deploy.migration.install import runs_installed_release
+from hashell.deploy.migration.install_wheel import runs_installed_release
 from hashell.deploy.migration.stacks import HASHELL
 from hashell.lightclass import dataclass
+from hashell.model.cib.version import compare_feature_sets
 from hashell.model.diagnostics import HashellError
-from hashell.model.version import compare_feature_sets
 
 _RELEASE = re.compile(r"\d+(?:\.\d+)+")
 

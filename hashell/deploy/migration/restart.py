@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.client.hosts import Host
 from hashell.deploy.events import ProgressCallback
 from hashell.deploy.migration import stacks
-from hashell.deploy.migration.install import runs_installed_release
+from hashell.deploy.migration.install_wheel import runs_installed_release
 from hashell.deploy.migration.stacks import HASHELL, Stack
 
 

@@ -10,16 +10,16 @@ from hashell.client.cluster import Cluster
 from hashell.client.hosts import Host, local_or_first, map_hosts
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.migration import marks, order, stacks
-from hashell.deploy.migration.order import RollingJob
-from hashell.deploy.migration.turn import NodeOperation, plan
-from hashell.deploy.migration.watched import MonitoredCluster, wait_healthy
+from hashell.deploy.migration import cib_markers, saved_job, stacks
+from hashell.deploy.migration.health_checks import MonitoredCluster, wait_healthy
+from hashell.deploy.migration.node_plan import NodeOperation, plan
+from hashell.deploy.migration.saved_job import RollingJob
 from hashell.deploy.plan import execute_plan
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
-from hashell.model import turns
+from hashell.model import rolling_markers
 from hashell.model.diagnostics import HashellError
-from hashell.model.turns import RollingMarker
+from hashell.model.rolling_markers import RollingMarker
 
 
 def finish_interrupted(
@@ -87,7 +87,7 @@ def change_remaining_nodes(
                 wait_healthy(tell, cluster, ordered.services)
                 _change_node(tell, cluster, host, hosts, ordered, work)
             wait_healthy(tell, cluster, ordered.services)
-        order.end(local_or_first(hosts).settings)
+        saved_job.end(local_or_first(hosts).settings)
 
 
 @contextmanager
@@ -110,14 +110,14 @@ def _change_node(
 ) -> None:
     """Change one node, saving the state before and after so that the change can be resumed."""
     settings = local_or_first(hosts).settings
-    order.write(settings, replace(ordered, turn=host.name))
+    saved_job.write(settings, replace(ordered, turn=host.name))
     execute_plan(plan(cluster, host, work, ordered), tell)
-    order.write(settings, replace(ordered, turn=""))
+    saved_job.write(settings, replace(ordered, turn=""))
     note(tell, f"{host.name}: {work.what}; the node is back online")
 
 
 async def _nodes_marked_standby(cluster: Cluster) -> list[str]:
-    return turns.in_standby(await cluster.cib())
+    return rolling_markers.in_standby(await cluster.cib())
 
 
 def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
@@ -145,20 +145,20 @@ def _maintenance(tell: ProgressCallback, cluster: MonitoredCluster, ordered: Rol
         cluster.ask(lambda one: one.change(edit))
 
     if not ordered.standby:
-        change(partial(marks.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
+        change(partial(cib_markers.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
         note(tell, "the cluster is in maintenance mode: resources keep running but are not recovered")
     elif cluster.ask(_is_left_in_maintenance):
-        change(marks.end_maintenance)
+        change(cib_markers.end_maintenance)
     try:
         yield
     finally:
         if not ordered.standby:
-            change(marks.end_maintenance)
+            change(cib_markers.end_maintenance)
             note(tell, "maintenance mode is off again")
 
 
 async def _is_left_in_maintenance(cluster: Cluster) -> bool:
-    return turns.in_maintenance(await cluster.cib())
+    return rolling_markers.in_maintenance(await cluster.cib())
 
 
 def describe(hosts: Sequence[Host]) -> str:

@@ -10,15 +10,15 @@ from lxml import etree
 
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
-from hashell.deploy.running import LocalCluster
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.node_references import delete_node_references
 from hashell.grammar.edit.nodes import delete_node
-from hashell.grammar.edit.nodetraces import delete_node_references
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.roles import set_target_role
-from hashell.model.nodekinds import DEFAULT_PORT
+from hashell.model.cib.node_kinds import DEFAULT_PORT
 from hashell.model.operation.history import is_failure
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 
 _ONLINE_SECONDS = 90.0
 _POLL_SECONDS = 0.5

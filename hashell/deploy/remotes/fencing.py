@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodetraces import fenced_nodes
+from hashell.grammar.edit.node_references import fenced_nodes
 from hashell.lightclass import dataclass
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 

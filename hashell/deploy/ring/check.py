@@ -21,9 +21,9 @@ from hashell.stack.corosyncconf.links import crypto_names
 from hashell.stack.corosyncconf.nodes import ConfNode, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf
 from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.stack.membership.effective import build_effective_config, find_short_timeouts
-from hashell.stack.membership.transport.knet.fromconf import check_knet
-from hashell.stack.supervisor.prepare import corosync_pid
+from hashell.stack.membership.effective_config import build_effective_config, find_short_timeouts
+from hashell.stack.membership.transport.knet.config_loader import check_knet
+from hashell.stack.supervisor.startup_checks import corosync_pid
 
 _NO_KEY = "no key"
 # Prints a host's IPv4 addresses, IPv6 addresses and authkey checksum.

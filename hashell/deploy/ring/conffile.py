@@ -11,6 +11,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, local_or_first, map_hosts
 from hashell.client.source import is_running
 from hashell.deploy.events import ProgressCallback, mark_changed, warn
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import check_name
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.ring.check import (
@@ -21,15 +22,14 @@ from hashell.deploy.ring.check import (
     runs_bundled,
     validate_conf,
 )
-from hashell.deploy.running import LocalCluster
 from hashell.lightclass import replace
-from hashell.model.characters import check_lines
-from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
+from hashell.model.text.characters import check_lines
+from hashell.model.text.decoding import encode_text
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.atstart import RestartKeys, find_restart_keys
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.lines import decode_conf, is_portable
+from hashell.stack.corosyncconf.restart_keys import RestartKeys, find_restart_keys
 from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
 
 # Reloads corosync.conf under either hashell or Corosync.

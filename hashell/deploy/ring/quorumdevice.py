@@ -9,15 +9,15 @@ from collections.abc import Callable, Mapping, Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines.addresses import is_port_open
 from hashell.deploy.node import control_nodes
 from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.ring import certificates, conffile
 from hashell.deploy.ring.check import hosts_in_conf, validate_conf
-from hashell.deploy.running import LocalCluster
 from hashell.deploy.transaction import uninterrupted
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 

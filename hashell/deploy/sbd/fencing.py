@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.deploy.events import ProgressCallback, warn
-from hashell.deploy.running import LocalCluster, cluster_property
+from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit import objects, values
 from hashell.grammar.tree import detach
-from hashell.model.durations import interval_ms
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
+from hashell.model.values.durations import interval_ms
 
 _AGENT = "fence_sbd"
 _DEVICE_ID = "stonith-sbd"

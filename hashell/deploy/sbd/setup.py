@@ -8,12 +8,12 @@ from collections.abc import Mapping, Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy.events import ProgressCallback, note, warn
-from hashell.deploy.sbd import machine
+from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
-from hashell.model.characters import check_lines
-from hashell.model.decoding import decode_text
 from hashell.model.diagnostics import HashellError
+from hashell.model.text.characters import check_lines
+from hashell.model.text.decoding import decode_text
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.watchdog.sbd import SCHEMAS
 from hashell.stack.watchdog.variables import Variables
@@ -48,14 +48,14 @@ def new_setup(
 
     A disk that other nodes already use for SBD keeps its header and timeouts.
     """
-    machine.check_programs(hosts)
+    host_operations.check_programs(hosts)
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
         warn(
             tell,
             f"sbd cannot read the CIB on {', '.join(lacking)}, so it resets even a quorate node that loses its disks",
             "install the CIB schemas there: apt-get install pacemaker-common",
         )
-    variables = Variables(machine.former_settings(hosts[0]))
+    variables = Variables(host_operations.former_settings(hosts[0]))
     variables.set("SBD_DEVICE", ";".join(devices))
     variables.set("SBD_PACEMAKER", "yes")
     for warning in check_lines(str(variables), f"{hosts[0].name}: sbd settings", refuse=False):
@@ -82,8 +82,8 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
     """Return `setup` with `watchdog`, by default the configured one. Raises HashellError if a host lacks it."""
     variables = Variables(setup.settings)
     driver = "" if watchdog.startswith("/") else watchdog
-    device = watchdog if watchdog.startswith("/") else variables.get("SBD_WATCHDOG_DEV", machine.WATCHDOG)
-    drivers = {host.name: machine.check_watchdog(host, device, driver) for host in hosts}
+    device = watchdog if watchdog.startswith("/") else variables.get("SBD_WATCHDOG_DEV", host_operations.WATCHDOG)
+    drivers = {host.name: host_operations.check_watchdog(host, device, driver) for host in hosts}
     variables.set("SBD_WATCHDOG_DEV", device)
     return replace(setup, settings=str(variables), drivers={name: d for name, d in drivers.items() if d})
 
@@ -99,7 +99,7 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
     kept: dict[str, Timeouts] = {}
     numbers: dict[str, str] = {}
     for path in devices:
-        seen = {host.name: machine.inspect_disk(host, path) for host in hosts}
+        seen = {host.name: host_operations.inspect_disk(host, path) for host in hosts}
         own = seen[hosts[0].name]
         if own.number in numbers:
             raise failed(
@@ -140,7 +140,7 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
     return replace(setup, timeouts=timeouts, fresh=tuple(fresh), erased=erased)
 
 
-def _check_shared(seen: Mapping[str, machine.Disk]) -> None:
+def _check_shared(seen: Mapping[str, host_operations.Disk]) -> None:
     """Raise HashellError if the hosts do not all see the same disk."""
     first, *others = seen.items()
     for name, disk in others:
@@ -164,7 +164,7 @@ def has_quorum_device(host: Host) -> bool:
 
 def read_active_settings(contact: Host) -> str:
     """Return a node's sbd settings, or '' if it does not use disk-based SBD."""
-    files = machine.read_config(contact)
+    files = host_operations.read_config(contact)
     text = decode_text(files.settings or b"")
     uses = files.enabled or contact.run("systemctl is-active -q sbd").returncode == 0
     return text if uses and Variables(text).devices else ""
@@ -175,23 +175,23 @@ def setup_for_joining_host(contact: Host, here: Host) -> Setup | None:
     settings = read_active_settings(contact)
     if not settings:
         return None
-    machine.check_programs([here])
+    host_operations.check_programs([here])
     for path in Variables(settings).devices:
-        theirs = machine.inspect_disk(contact, path)
+        theirs = host_operations.inspect_disk(contact, path)
         if theirs.header is None:
             raise failed(
                 f"{contact.name}: {path} is not readable for sbd",
                 "repair it first: sbd status there",
                 reason="sbd-disk-unusable",
             )
-        _check_shared({contact.name: theirs, here.name: machine.inspect_disk(here, path)})
+        _check_shared({contact.name: theirs, here.name: host_operations.inspect_disk(here, path)})
         timeouts = theirs.header.timeouts
     return with_watchdog([here], Setup(settings, timeouts), "")
 
 
 def require_settings(hosts: Sequence[Host]) -> Variables:
     """Read sbd's settings from the first (local) host. Raises HashellError if no disk is configured."""
-    settings = Variables(decode_text(machine.read_settings(hosts[0]) or b""))
+    settings = Variables(decode_text(host_operations.read_settings(hosts[0]) or b""))
     if not settings.devices:
         raise failed(
             "this cluster does not use sbd",
@@ -209,7 +209,7 @@ def current_setup(hosts: Sequence[Host]) -> Setup:
     settings = require_settings(hosts)
     for path in settings.devices:
         try:
-            header = machine.inspect_disk(hosts[0], path).header
+            header = host_operations.inspect_disk(hosts[0], path).header
         except HashellError:
             continue
         if header is not None:
@@ -256,7 +256,7 @@ def with_timeouts(
         )
     names = {host.name.lower() for host in hosts}
     for path in setup.devices:
-        others = [slot for slot in machine.inspect_disk(hosts[0], path).slots if slot.lower() not in names]
+        others = [slot for slot in host_operations.inspect_disk(hosts[0], path).slots if slot.lower() not in names]
         if others and not force:
             raise failed(
                 f"{path} is used by {', '.join(others)} too, whose sbd would lose it for some seconds",
@@ -270,7 +270,7 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
     """Return `setup` with disks added. Raises HashellError for an unusable disk."""
     known = {_number(hosts[0], path): path for path in setup.devices}
     for path in added:
-        if twice := known.get(machine.inspect_disk(hosts[0], path).number):
+        if twice := known.get(host_operations.inspect_disk(hosts[0], path).number):
             raise failed(
                 f"sbd uses {path} already{f', as {twice}' * (twice != path)}",
                 "name another disk",
@@ -289,7 +289,7 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
 
 def _number(host: Host, path: str) -> str:
     try:
-        return machine.inspect_disk(host, path).number
+        return host_operations.inspect_disk(host, path).number
     except HashellError:
         return path
 

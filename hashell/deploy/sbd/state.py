@@ -9,9 +9,9 @@ from lxml import etree
 
 from hashell.client.diagnostics import Warned
 from hashell.client.hosts import Host, map_hosts
-from hashell.deploy.sbd import machine
+from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.fencing import fencing_devices
-from hashell.deploy.sbd.machine import Disk
+from hashell.deploy.sbd.host_operations import Disk
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
@@ -54,7 +54,7 @@ class State:
 
 def collect_status(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> State:
     """Collect the SBD status of all nodes and disks. `hosts[0]` must be the local host."""
-    question = _ASK.format(device=shlex.quote(settings.get("SBD_WATCHDOG_DEV", machine.WATCHDOG)))
+    question = _ASK.format(device=shlex.quote(settings.get("SBD_WATCHDOG_DEV", host_operations.WATCHDOG)))
     nodes = map_hosts(hosts, lambda host: _node(host, question))
     devices = fencing_devices(cib)
     lost: list[Warned] = []
@@ -80,7 +80,7 @@ def _node(host: Host, question: str) -> Node:
 def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
     """Inspect a disk, or return None if it is missing. Problems are appended to `lost`."""
     try:
-        disk = machine.inspect_disk(host, path)
+        disk = host_operations.inspect_disk(host, path)
     except HashellError as error:
         lost.append(
             Warned(message=error.diagnostics[0].text(), hint=f"if it is gone for good: sbd device remove {path}")

@@ -24,12 +24,12 @@ from hashell.deploy.lock import lock_node_list
 from hashell.deploy.secrets.parameter import Parameter
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib
-from hashell.model import cibsecrets
-from hashell.model.cibsecrets import Secret
+from hashell.model.cib import secret_references
+from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.secrets import PLACEHOLDER
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 from hashell.settings import NodeSettings
 
 Element = etree._Element
@@ -95,7 +95,7 @@ class ClusterSecrets:
                     )
                 for secret, nodes in inventory.holders.items():
                     for node in nodes:
-                        mark = cibsecrets.add_ban if node in inventory.errors else cibsecrets.remove_ban
+                        mark = secret_references.add_ban if node in inventory.errors else secret_references.remove_ban
                         mark(current.root, secret, node)
 
             self._apply(update, edit)
@@ -126,7 +126,7 @@ class ClusterSecrets:
                             f"give it that value instead: {parameter.secret.command('set')}",
                             reason="secret-inherited",
                         )
-                cibsecrets.remove_obsolete_bans(current.root)
+                secret_references.remove_obsolete_bans(current.root)
 
             with uninterrupted():
                 self._change_cib(edit)
@@ -140,7 +140,9 @@ class ClusterSecrets:
         with self._lock():
             cib = self._read_cib()
             self._require_quorum(cib)
-            secrets = list(cibsecrets.required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
+            secrets = (
+                list(secret_references.required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
+            )
             if parameter is not None and not secrets:
                 raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"), reason="not-a-secret")
             inventory = self.inspect(cib, secrets)
@@ -165,10 +167,10 @@ class ClusterSecrets:
                 for secret in repaired:
                     for node in inventory.holders[secret]:
                         if node not in inventory.errors:
-                            cibsecrets.remove_ban(current.root, secret, node)
+                            secret_references.remove_ban(current.root, secret, node)
                         elif source:
-                            cibsecrets.add_ban(current.root, secret, node)
-                cibsecrets.remove_obsolete_bans(current.root)
+                            secret_references.add_ban(current.root, secret, node)
+                secret_references.remove_obsolete_bans(current.root)
 
             self._apply(update, edit)
         for node, copies in update.changes.items():
@@ -194,8 +196,8 @@ class ClusterSecrets:
         """Change the CIB without a rollback record, which would hold the value and could not restore the files."""
         with self._connection.cluster().without_record():
             before, after = self._connection.change(edit)
-        former = {ban.get("id") for ban in cibsecrets.list_bans(before)}
-        for ban in cibsecrets.list_bans(after.root):
+        former = {ban.get("id") for ban in secret_references.list_bans(before)}
+        for ban in secret_references.list_bans(after.root):
             if ban.get("id") not in former:
                 warn(
                     self._tell,
@@ -218,7 +220,7 @@ class ClusterSecrets:
     def _require_safe_bans(self, inventory: Inventory) -> None:
         if inventory.errors:
             self._require_quorum(inventory.cib)
-        online = [node for node in inventory.errors if cibsecrets.is_online(inventory.cib, node)]
+        online = [node for node in inventory.errors if secret_references.is_online(inventory.cib, node)]
         if online and not self._force:
             raise failed(
                 f"{inventory.errors[online[0]]}; the node is online, and skipping it would stop the resource there",
@@ -237,7 +239,7 @@ class ClusterSecrets:
 
     def _delete_files(self, inventory: Inventory) -> None:
         """Delete the copies that the CIB no longer refers to. A file that stays is unused, hence only a warning."""
-        required = cibsecrets.required_secrets(self._read_cib())
+        required = secret_references.required_secrets(self._read_cib())
         unused = [secret for secret in inventory.holders if secret not in required]
         errors = dict(inventory.errors)
         for node in inventory.copies:

@@ -8,10 +8,10 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import values
 from hashell.lightclass import dataclass
-from hashell.model.cibsecrets import Secret, effective_pairs, find_owner, required_secrets
+from hashell.model.cib.secret_references import Secret, effective_pairs, find_owner, required_secrets
 from hashell.model.query import CibQuery
 from hashell.model.secrets import PLACEHOLDER
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
 
 Element = etree._Element
 _TAG = "instance_attributes"

@@ -14,8 +14,8 @@ from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.nodes import Nodes
 from hashell.deploy.events import ProgressCallback, warn
 from hashell.deploy.plan import Step
-from hashell.model.cibsecrets import Secret
-from hashell.model.xmltext import parse
+from hashell.model.cib.secret_references import Secret
+from hashell.model.text.xml_format import parse
 
 
 def fetch_cib(member: Host) -> etree._Element:

@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.grammar.agents import AgentDirectory
 from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.ids import IdStore
-from hashell.model.durations import is_same_duration
+from hashell.model.values.durations import is_same_duration
 
 Element = etree._Element
 

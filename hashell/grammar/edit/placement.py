@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.tree import RESOURCES, detach
-from hashell.model.dates import add_units, from_epoch
+from hashell.model.values.dates import add_units, from_epoch
 
 Element = etree._Element
 _MADE = ("cli-prefer-", "cli-ban-", "cli-standby-")

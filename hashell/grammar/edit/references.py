@@ -7,7 +7,7 @@ from itertools import pairwise
 from lxml import etree
 
 from hashell.grammar.tree import REFERENCES, detach
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
 
 Element = etree._Element
 

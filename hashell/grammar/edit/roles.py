@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.edit.values import add_pair, delete_pair, set_pair, set_parameter
 from hashell.grammar.tree import RESOURCES
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
 
 Element = etree._Element
 

@@ -11,7 +11,7 @@ from hashell.grammar.edit.operations import own_operations
 from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.edit.values import delete_pair, set_pair
 from hashell.grammar.tree import detach
-from hashell.model.durations import is_same_duration
+from hashell.model.values.durations import is_same_duration
 
 Element = etree._Element
 

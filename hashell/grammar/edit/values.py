@@ -9,9 +9,9 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.tree import DEFAULT_SET_IDS
-from hashell.model.ids import sanitize_id
-from hashell.model.scores import score, score_text
 from hashell.model.secrets import HIDDEN, is_redacted_value
+from hashell.model.values.ids import sanitize_id
+from hashell.model.values.scores import score, score_text
 
 Element = etree._Element
 

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.quoting import quote
-from hashell.grammar.sentences.pieces import Piece, Values, join_pieces, key
+from hashell.grammar.render.quoting import quote
+from hashell.grammar.sentences.fragments import Piece, Values, join_pieces, key
 from hashell.grammar.tree import attributes
 
 Element = etree._Element

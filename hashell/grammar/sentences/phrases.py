@@ -7,8 +7,7 @@ from collections.abc import Callable, Iterator
 from lxml import etree
 
 from hashell.grammar.sentences.conditions import condition_pieces, has_only_dates
-from hashell.grammar.sentences.pieces import Piece, Values, join_pieces, join_with_and, key
-from hashell.grammar.sentences.reading import (
+from hashell.grammar.sentences.constraint_fields import (
     AFTER,
     APART,
     AVOIDS,
@@ -23,6 +22,7 @@ from hashell.grammar.sentences.reading import (
     clause_prefixes,
     read_constraint_fields,
 )
+from hashell.grammar.sentences.fragments import Piece, Values, join_pieces, join_with_and, key
 
 # Wording of each relation after a singular subject.
 RELATIONS = {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.xmltext import escape_attribute
+from hashell.model.text.xml_format import escape_attribute
 
 try:  # hashlib loads OpenSSL, which takes longer than all digests of a large cluster
     from _md5 import md5  # type: ignore[import-not-found]

@@ -11,14 +11,14 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.model.agentcodes import describe_agent_result
+from hashell.model.agent_codes import describe_agent_result
 from hashell.model.events import Event, EventId
-from hashell.model.excerpts import extract_excerpt, summarize
-from hashell.model.ids import base_name
 from hashell.model.operation import Operation
 from hashell.model.operation.history import OUTPUT, OUTPUT_RUN, AgentTraits, identify_run, is_failure, record
 from hashell.model.operation.unfinished import AT_JOIN
-from hashell.model.values import integer_of
+from hashell.model.text.excerpts import extract_excerpt, summarize
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 
 MAX_RECORDS = 32
 #: XPath of the records to delete after one was added.

@@ -10,11 +10,11 @@ from typing import Final
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.cib.version import FEATURE_SET
 from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.digest import operation_digest
-from hashell.model.values import integer_of
-from hashell.model.version import FEATURE_SET
+from hashell.model.values.scalars import integer_of
 
 NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Replaces the DC's UUID in the transition keys of operations from a precomputed failover plan.

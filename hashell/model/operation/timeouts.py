@@ -7,15 +7,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.durations import interval_ms, milliseconds
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.query import CibQuery
-from hashell.model.values import INT_MAX, boolean
+from hashell.model.values.durations import interval_ms, milliseconds
+from hashell.model.values.scalars import INT_MAX, boolean
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
 
 _PROBE = ("monitor", 0)
 

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import shallow_copy
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import shallow_copy
 from hashell.model.operation.history import MIGRATIONS, was_active
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

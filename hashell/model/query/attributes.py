@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
-from hashell.model.durations import interval_ms
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query.agents import Agent, read_agent
 from hashell.model.query.attributes import Attributes, Setting, Settings
 from hashell.model.query.operations import inherited_operations
 from hashell.model.query.references import References
 from hashell.model.query.sets import SetReader
-from hashell.model.values import is_true
+from hashell.model.values.durations import interval_ms
+from hashell.model.values.scalars import is_true
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
 
 _PARENTS = ("group", "clone", "master", "bundle")
 #: XML attributes that identify an element. The scheduler reads any other as a meta attribute.

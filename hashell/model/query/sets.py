@@ -6,14 +6,14 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.model.query.attributes import Setting, Settings
-from hashell.model.scores import score
+from hashell.model.values.scores import score
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
     from hashell.model.query.agents import Agent
     from hashell.model.query.references import References
+    from hashell.model.values.dates import DateTime
 
 _FIRST_OPTION_SET = "cib-bootstrap-options"
 
@@ -68,8 +68,8 @@ class SetReader:
     def _evaluate(self, element: _Element) -> bool | None:
         """Return whether a rule is satisfied, or None if that depends on an unknown time or node."""
         # Most configurations have no rules, and these imports would slow down every command.
-        from hashell.model.dates import from_epoch
-        from hashell.model.rules import Context, evaluate
+        from hashell.model.values.dates import from_epoch
+        from hashell.model.values.rules import Context, evaluate
 
         rule = self._references.resolve(element)
         if rule is None:

@@ -11,14 +11,14 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.lightclass import dataclass, replace
-from hashell.model import acl, patchset
-from hashell.model.digest import digest_v2
-from hashell.model.document import CallOption, Rc, copy_tree, strip_text
-from hashell.model.featureset import NEWEST
-from hashell.model.readable import find_limit_violation, find_size_violation
+from hashell.model.cib import acl, patchset
+from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.document import CallOption, Rc, copy_tree, strip_text
+from hashell.model.cib.feature_set import NEWEST
+from hashell.model.cib.limits import find_limit_violation, find_size_violation
+from hashell.model.cib.version import COUNTERS, CibVersion, compare_feature_sets, counter
 from hashell.model.request import edit
 from hashell.model.schema import is_valid, schema_rank, upgrade_target
-from hashell.model.version import COUNTERS, CibVersion, compare_feature_sets, counter
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,8 +10,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.digest import digest_v2
-from hashell.model.document import (
+from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.document import (
     CallOption,
     Rc,
     attributes,
@@ -25,9 +25,9 @@ from hashell.model.document import (
     section_path,
     shallow_copy,
 )
-from hashell.model.patchset import element_path
+from hashell.model.cib.patchset import element_path
+from hashell.model.cib.version import CibVersion, counter
 from hashell.model.schema import schema_rank
-from hashell.model.version import CibVersion, counter
 
 Result = tuple[int, etree._Element | None]
 

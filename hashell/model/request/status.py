@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model import acl, patchset
-from hashell.model.document import CallOption, Rc, attributes, copy_tree, shallow_copy, strip_text
-from hashell.model.readable import LEVELS, TAG_BYTES, is_too_deep, longest_tag
+from hashell.model.cib import acl, patchset
+from hashell.model.cib.document import CallOption, Rc, attributes, copy_tree, shallow_copy, strip_text
+from hashell.model.cib.limits import LEVELS, TAG_BYTES, is_too_deep, longest_tag
+from hashell.model.cib.version import counter
 from hashell.model.request import edit
 from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext, perform
-from hashell.model.version import counter
 
 
 def execute_request(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:

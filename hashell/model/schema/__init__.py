@@ -11,12 +11,12 @@ from typing import Any, ClassVar
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.limits import find_limit_violation
+from hashell.model.cib.sections import CONFIGURATION_SECTIONS, HIGHEST_SCHEMA
 from hashell.model.diagnostics import Diagnostic, Place, Severity
-from hashell.model.ids import is_id
-from hashell.model.readable import find_limit_violation
+from hashell.model.exit_codes import ExitCode
 from hashell.model.schema.values import bad_values, empty_rules
-from hashell.model.sections import CONFIGURATION_SECTIONS, HIGHEST_SCHEMA
+from hashell.model.values.ids import is_id
 
 _MINORS = (("1", (0, 2, 3)), ("2", range(11)), ("3", range(11)), ("4", (0,)))
 

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.announcement import Announcer
+from hashell.ra.address.kernel_calls import KernelCalls
 from hashell.ra.address.netlink import (
     DAD_FAILED,
     NO_DAD,
@@ -24,10 +25,9 @@ from hashell.ra.address.netlink import (
     Netlink,
     NetworkInterface,
 )
-from hashell.ra.address.optimistic import use_optimistic_dad
-from hashell.ra.address.place import choose_assignment
-from hashell.ra.address.waiting import KernelCalls
-from hashell.ra.address.wanted import AddressRequest, parse_request
+from hashell.ra.address.optimistic_dad import use_optimistic_dad
+from hashell.ra.address.parameters import AddressRequest, parse_request
+from hashell.ra.address.placement import choose_assignment
 from hashell.ra.agent import AgentJob
 
 log = logging.getLogger(__name__)

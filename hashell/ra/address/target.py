@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from ipaddress import ip_address
 
-from hashell.model.coverage.agents import ADDRESSES, NAMESPACE
+from hashell.model.lease_policy.agents import ADDRESSES, NAMESPACE
 from hashell.ra.address.netlink import Address, Route
-from hashell.ra.address.place import best_routes
+from hashell.ra.address.placement import best_routes
 from hashell.ra.agent import AgentJob
 
 _PROVIDERS = ("heartbeat", "hashell")

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.lightclass import dataclass
-from hashell.model.agentmeta import Action, AgentMetadata, Parameter
+from hashell.model.agent_metadata import Action, AgentMetadata, Parameter
 
 _FILES = ("ocf-heartbeat", "ocf-pacemaker", "ocf-linbit", "ocf-hashell", "stonith")
 # Maps the catalogue's more specific types to OCF types.

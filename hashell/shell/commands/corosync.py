@@ -10,8 +10,8 @@ from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned,
 from hashell.client.hosts import Host, all_hosts
 from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import CorosyncText
@@ -65,7 +65,7 @@ def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | Non
 
 def has_fence_race(session: Session) -> bool:
     """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
-    from hashell.grammar.fencingrace import has_fence_race as fence_at_once
+    from hashell.grammar.checks.fence_race import has_fence_race as fence_at_once
 
     return fence_at_once(session.cib()) and read_cmap_values(session, ("quorum.two_node",)) == ["1"]
 
@@ -86,12 +86,12 @@ def status(session: Session, words: list[str]) -> None:
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
-        from hashell.status.ring import forms
+        from hashell.status.ring import output
 
         view = _view(session, settings)
-        session.out({"text": forms.status_text, "json": forms.status_json, "xml": forms.status_xml}[form](view))
+        session.out({"text": output.status_text, "json": output.status_json, "xml": output.status_xml}[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
-            from hashell.deploy.ring.former import detect_local_removal
+            from hashell.deploy.ring.removed_node import detect_local_removal
 
             removed = detect_local_removal(session.environ())
             session.tell(*([removed] if removed is not None else []))
@@ -110,11 +110,11 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
-    from hashell.status.ring import forms
+    from hashell.status.ring import output
     from hashell.status.ring.tune import propose
 
     proposal = propose(_view(session, _settings(session)))
-    session.out({"text": forms.tune_text, "json": forms.tune_json, "xml": forms.tune_xml}[form](proposal))
+    session.out({"text": output.tune_text, "json": output.tune_json, "xml": output.tune_xml}[form](proposal))
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:
@@ -196,7 +196,7 @@ def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.ring.conffile import check_files, restart_hint
     from hashell.shell.timing import warn_of_unsafe_timing
-    from hashell.stack.corosyncconf.atstart import find_pending_restart_keys
+    from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
     from hashell.status.ring import services
 
     settings = _settings(session)

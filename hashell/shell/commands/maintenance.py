@@ -10,8 +10,8 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
-from hashell.model.commandcodes import ExitCode
-from hashell.shell.commands.resource import apply_edit, set_meta
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.commands.resource.control import apply_edit, set_meta
 from hashell.shell.session import Session
 from hashell.stack.interpreter import python_command
 
@@ -67,8 +67,8 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
 def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
-    from hashell.shell.commands.hostfiles import run
-    from hashell.shell.commands.resource import active_nodes
+    from hashell.shell.commands.cluster.hostfiles import run
+    from hashell.shell.commands.resource.control import active_nodes
 
     nodes = active_nodes(session, name)
     if not nodes:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.programs import run_program
 from hashell.shell.session import Session

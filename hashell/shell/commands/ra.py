@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 from hashell.authoring.agents import ClusterAgents
 from hashell.client.diagnostics import failed
 from hashell.grammar.agents import resolve_agent_name
-from hashell.model.agentmeta import AgentMetadata
-from hashell.model.commandcodes import ExitCode
+from hashell.model.agent_metadata import AgentMetadata
+from hashell.model.exit_codes import ExitCode
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.model.clusteroptions import Option
+    from hashell.model.options.cluster import Option
 
 
 #: Daemons whose options are properties of the cluster; crmsh explains them as if they were agents.
@@ -53,7 +53,7 @@ def info(session: Session, words: list[str]) -> None:
         session.out("\n".join(_property_lines()))
         return
     if words == [_FENCER]:
-        from hashell.model.fenceoptions import FENCE_OPTIONS
+        from hashell.model.options.fencing import FENCE_OPTIONS
 
         lines = ["Parameters of every fencing device ([]: default):", "", *map(_describe_option, FENCE_OPTIONS)]
         session.out("\n".join(lines))
@@ -66,7 +66,7 @@ def info(session: Session, words: list[str]) -> None:
 
 def _property_lines() -> list[str]:
     """Return the descriptions of all cluster properties, formatted like agent parameters."""
-    from hashell.model.clusteroptions import PROPERTIES
+    from hashell.model.options.cluster import PROPERTIES
 
     return ["Properties of the cluster ([]: default):", "", *(_describe_option(o) for o in PROPERTIES.values())]
 
@@ -78,7 +78,7 @@ def _describe_option(option: Option) -> str:
 
 def property_help(session: Session, words: list[str]) -> None:
     """Print the descriptions of cluster properties, for `property NAME… --help`."""
-    from hashell.model.clusteroptions import PROPERTIES
+    from hashell.model.options.cluster import PROPERTIES
 
     for word in words:
         option = PROPERTIES.get(word.partition("=")[0])
@@ -89,7 +89,7 @@ def property_help(session: Session, words: list[str]) -> None:
 
 def print_property_names(session: Session) -> None:
     """Print the names of all cluster properties in columns."""
-    from hashell.model.clusteroptions import PROPERTIES
+    from hashell.model.options.cluster import PROPERTIES
 
     _print_columns(session, sorted(PROPERTIES))
 

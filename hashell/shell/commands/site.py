@@ -8,9 +8,9 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.tickets import VERBS, ticket_attributes
-from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import is_true
+from hashell.model.values.dates import format_local_time
+from hashell.model.values.scalars import is_true
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 

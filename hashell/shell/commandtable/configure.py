@@ -27,7 +27,7 @@ def _statement(
     words = Argument(form, completer, optional=True, repeat=True)
     return Command(
         name,
-        "statements:define",
+        "configure.statements:define",
         summary,
         (words,),
         help_,
@@ -179,27 +179,27 @@ def _other_statements() -> tuple[Command, ...]:
         _statement("monitor", "add a monitor operation", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
                    "monitor RESOURCE[:role] interval[:timeout]", "monitor",
                    example="monitor cache 15s:20s", crmsh="same"),
-        Command("ms", "statements:define", "", (Argument("WORDS", optional=True, repeat=True),),
+        Command("ms", "configure.statements:define", "", (Argument("WORDS", optional=True, repeat=True),),
                 aliases=("master",), hidden=True, statement=True, edits=True, crmsh="same"),
     )  # fmt: skip
 
 
 def _commands() -> tuple[Command, ...]:
     return (
-        Command("show", "configure:show", "show the configuration", (_SPEC,),
+        Command("show", "configure.working_copy:show", "show the configuration", (_SPEC,),
                 "show [xml] [SPEC…]\n\nSPEC: an id or glob, type:KIND, tag:TAG, related:ID, changed, obscure:GLOB;\n"
                 "joined by `and` and `or`.\n\nExamples:\n    show type:primitive\n    show related:web\n"
                 "    show changed", tells=True, example="show related:web", crmsh="same"),
-        Command("edit", "configure:edit", "edit objects in your editor", (_SPEC,),
+        Command("edit", "configure.working_copy:edit", "edit objects in your editor", (_SPEC,),
                 "edit [xml] [SPEC…]\n\nOpens the objects in $EDITOR and applies your changes to the working copy. "
                 "Removing a statement\ndeletes its object.", example="edit web", needs="terminal",
                 crmsh="same"),
-        Command("verify", "configure:verify", "check the working copy", (),
+        Command("verify", "configure.working_copy:verify", "check the working copy", (),
                 "verify\n\nChecks all objects as a commit would.", tells=True, example="verify",
                 crmsh="better: checks all objects, and gives the location of each error"),
-        Command("diff", "configure:diff", "show the uncommitted changes", (), "diff\n\nSame as: show changed.",
+        Command("diff", "configure.working_copy:diff", "show the uncommitted changes", (), "diff\n\nSame as: show changed.",
                 example="set web.monitor.timeout 30s\ndiff", crmsh="new: `show changed` does the same"),
-        Command("commit", "configure:commit", "apply the pending changes to the cluster",
+        Command("commit", "configure.working_copy:commit", "apply the pending changes to the cluster",
                 (Argument("OPTION", "", ("force", "replace"), optional=True, repeat=True),),
                 "commit [force] [replace] [--plan]\n\n--plan shows what the cluster would do, and changes nothing.\n"
                 "force commits despite semantic errors. replace overwrites the whole configuration instead of\n"
@@ -207,11 +207,11 @@ def _commands() -> tuple[Command, ...]:
                 changes=True, example="location web-elsewhere web inf: node2\ncommit --plan\ncommit",
                 crmsh="better: preserves concurrent changes; --plan shows what the cluster would do",
                 options=(_PLAN,)),
-        Command("undo", "configure:undo", "undo the last uncommitted change", (),
+        Command("undo", "configure.working_copy:undo", "undo the last uncommitted change", (),
                 "undo\n\nRepeat it to undo earlier changes, back to the configuration that was read from the "
                 "cluster.", example="delete cache\nundo",
                 crmsh="new"),
-        Command("rollback", "rollback:rollback", "revert committed changes",
+        Command("rollback", "configure.rollback:rollback", "revert committed changes",
                 (Argument("N|list", "changes", ("list",), optional=True),
                  Argument("OPTION", "", ("force",), optional=True, repeat=True)),
                 "rollback [N] [force] [--plan]\nrollback list\n\nReverts your last N changes (default 1), including "
@@ -222,22 +222,22 @@ def _commands() -> tuple[Command, ...]:
                 "host. They are stored in\n$XDG_STATE_HOME/hashell/changes, by default "
                 "~/.local/state/hashell/changes. Only you can read them,\nbecause they may contain passwords.",
                 changes=True, example="delete cache\ncommit\nrollback list\nrollback", crmsh="new", options=(_PLAN,)),
-        Command("graph", "drawing:graph", "draw the configuration with Graphviz",
+        Command("graph", "configure.graphviz:graph", "draw the configuration with Graphviz",
                 (Argument("dot", "", ("dot",), optional=True), Argument("FILE", "files", optional=True),
                  Argument("FORMAT", "", ("dot", "svg", "png", "pdf"), optional=True)),
                 "graph [dot [FILE [FORMAT]]]\n\nWithout FILE, prints the dot source. Solid arrows are ordering "
                 "constraints, dashed arrows\ncolocations, and dotted arrows location constraints.",
                 example="graph dot", crmsh="same"),
-        Command("rsctest", "rsctest:rsctest", "test resources by calling their agents directly",
+        Command("rsctest", "configure.rsctest:rsctest", "test resources by calling their agents directly",
                 (Argument("RESOURCE", "resources", repeat=True), Argument("NODE", "nodes", optional=True, repeat=True)),
                 "rsctest RESOURCE… [NODE…]\n\nProbes the resources to check that they are stopped, starts and "
                 "monitors them in the given order,\nthen stops them. Resources that the cluster is running are "
                 "refused.",
                 example="rsctest spare", needs="cluster", crmsh="same"),
-        Command("refresh", "configure:refresh", "discard pending changes and reload the configuration",
+        Command("refresh", "configure.working_copy:refresh", "discard pending changes and reload the configuration",
                 (Argument("force", "", ("force",), optional=True),), "refresh [force]",
                 example="delete cache\nrefresh force", crmsh="same"),
-        Command("load", "configure:load", "load configuration from a file or URL",
+        Command("load", "configure.working_copy:load", "load configuration from a file or URL",
                 (Argument("xml", "load", optional=True), Argument("METHOD", "", ("update", "replace", "push")),
                  Argument("FILE", "files")),
                 "load [xml] update|replace|push FILE|URL|-\n\nupdate adds and changes objects. replace first erases "
@@ -249,7 +249,7 @@ def _commands() -> tuple[Command, ...]:
                 crmsh=
                     "better: an empty file is an error. If the file omits a running resource, `replace` changes "
                     "nothing; with -F it adds the file's objects, as crmsh always does"),
-        Command("save", "configure:save", "write the configuration to a file",
+        Command("save", "configure.working_copy:save", "write the configuration to a file",
                 (Argument("WORDS", "specs", optional=True, repeat=True), Argument("FILE", "files")),
                 "save [xml] [SPEC…] FILE", example="save backup.crm",
                 crmsh="same"),
@@ -258,7 +258,7 @@ def _commands() -> tuple[Command, ...]:
 
 def _changes() -> tuple[Command, ...]:
     return (
-        Command("delete", "configure:delete", "delete objects",
+        Command("delete", "configure.working_copy:delete", "delete objects",
                 (Argument("ID", "ids", repeat=True),),
                 "delete [--force] ID…\n\nAlso deletes constraints and tags that would be left dangling. The members "
                 "of a deleted group or\nclone are kept. Deleting a running primitive, clone or bundle requires "
@@ -266,52 +266,52 @@ def _changes() -> tuple[Command, ...]:
                 crmsh=
                     "better: also refuses a group or template if that would delete a running resource; --force "
                     "overrides", options=(_FORCE,)),
-        Command("rename", "configure:rename", "change the id of an object",
+        Command("rename", "configure.working_copy:rename", "change the id of an object",
                 (Argument("OLD", "ids"), Argument("NEW")), "rename OLD NEW", ("ren",),
                 edits=True, example="rename cache store",
                 crmsh=
                     "better: also refuses a member of a running clone, because the cluster would start a second "
                     "instance; -F overrides"),
-        Command("modgroup", "configure:modgroup", "add or remove a member of a group",
+        Command("modgroup", "configure.working_copy:modgroup", "add or remove a member of a group",
                 (Argument("GROUP", "groups"), Argument("add|remove", "", ("add", "remove")),
                  Argument("RESOURCE", "primitives"), Argument("after|before", "", ("after", "before"), optional=True),
                  Argument("MEMBER", "primitives", optional=True)),
                 "modgroup GROUP add RESOURCE [after|before MEMBER]\nmodgroup GROUP remove RESOURCE",
                 edits=True, example="modgroup site add cache after ip", crmsh="same"),
-        Command("set", "configure:set_value",
+        Command("set", "configure.working_copy:set_value",
             "set one attribute of an object or operation", (Argument("PATH"), Argument("VALUE")),
                 "set ID.NAME VALUE\nset ID.OP.NAME VALUE\nset ID.OP.INTERVAL.NAME VALUE",
                 edits=True, example="set web.monitor.timeout 30s",
                 crmsh="same"),
-        Command("filter", "configure:filter_", "pipe the configuration through a command",
+        Command("filter", "configure.working_copy:filter_", "pipe the configuration through a command",
                 (Argument("COMMAND"), Argument("SPEC", "specs", optional=True, repeat=True)),
                 'filter "COMMAND" [SPEC…]',
                 example="filter \"sed s/timeout=20s/timeout=25s/\"",
                 crmsh="better: a command that fails or prints nothing changes nothing"),
-        Command("default-timeouts", "configure:default_timeouts", "set the timeouts that agents advise",
+        Command("default-timeouts", "configure.working_copy:default_timeouts", "set the timeouts that agents advise",
                 (Argument("ID", "primitives", repeat=True),), "default-timeouts ID…", ("default_timeouts",),
                 edits=True, example="default-timeouts web", crmsh="same"),
-        Command("erase", "configure:erase", "delete everything but the nodes",
+        Command("erase", "configure.working_copy:erase", "delete everything but the nodes",
                 (Argument("nodes", "", ("nodes",), optional=True),),
                 "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Deleting running resources requires --force.",
                 edits=True, example="erase --force\nproperty stonith-enabled=false",
                 crmsh="better: --force also deletes running resources; the global option -F does not",
                 options=(_FORCE,)),
-        Command("schema", "configure:schema", "show or change the schema",
+        Command("schema", "configure.working_copy:schema", "show or change the schema",
                 (Argument("NAME", "schemas", optional=True),), "schema [NAME]", example="schema", crmsh="same"),
-        Command("upgrade", "configure:upgrade", "upgrade to the newest schema",
+        Command("upgrade", "configure.working_copy:upgrade", "upgrade to the newest schema",
                 (Argument("force", "", ("force",), optional=True),), "upgrade force", example="upgrade force",
                 crmsh="same"),
-        Command("get_property", "configure:get_property", "show the value of cluster options",
+        Command("get_property", "configure.working_copy:get_property", "show the value of cluster options",
                 (Argument("NAME", "properties", optional=True, repeat=True),),
                 "get_property [-t] [NAME…]\n\nPrints the default if an option is not set. -t prints true or false. "
                 "Without NAME, lists the names\nof all options.", ("get-property", "show_property"),
                 tells=True, example="get_property no-quorum-policy", crmsh="same",
                 options=(Option("-t --true", "print true or false"),)),
-        Command("validate-all", "configure:validate_all", "validate a resource's parameters with its agent",
+        Command("validate-all", "configure.working_copy:validate_all", "validate a resource's parameters with its agent",
                 (Argument("RESOURCE", "primitives"),), "validate-all RESOURCE", ("validate_all",),
                 example="validate-all web", crmsh="same"),
-        Command("ptest", "configure:ptest", "simulate the effect of the pending changes",
+        Command("ptest", "configure.working_copy:ptest", "simulate the effect of the pending changes",
                 (Argument("WORD", "", ("nograph", "v", "scores", "utilization", "actions"), optional=True,
                           repeat=True),), "ptest [scores] [utilization] [actions]", ("simulate",),
                 example="delete web-on-1\nptest actions", crmsh="same"),
@@ -333,6 +333,6 @@ def configure_level() -> Level:
         ),
         "Commands change a working copy. `diff` shows the changes and `commit` applies them to the cluster.\n"
         "Leaving the level also commits; at the prompt, you are asked first.",
-        leave="configure:leave",
+        leave="configure.working_copy:leave",
         skill="administrator",
     )

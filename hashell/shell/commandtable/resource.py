@@ -34,36 +34,36 @@ def _attribute(name: str, handler: str, what: str, example: str, crmsh: str) -> 
 
 def _actions() -> tuple[Command, ...]:
     return (
-        Command("start", "resource:start", "start resources", (_RSCS,),
+        Command("start", "resource.control:start", "start resources", (_RSCS,),
                 "start RESOURCE…\n\nSets target-role to Started; constraints decide where the resource runs. "
                 "Members that were stopped\nindividually stay stopped, unless you confirm the prompt or pass -y. "
                 "`stop`, `manage`, `unmanage`\nand `maintenance` treat members in the same way. `options "
                 "manage-children` sets a fixed answer.",
                 changes=True, edits=True, example="start cache", crmsh="same"),
-        Command("stop", "resource:stop", "stop resources", (_RSCS,),
+        Command("stop", "resource.control:stop", "stop resources", (_RSCS,),
                 "stop RESOURCE…\n\nSets target-role to Stopped. Stopping a group or clone stops all its members. "
                 "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
-        Command("restart", "moving:restart", "stop resources and start them again", (_RSCS,),
+        Command("restart", "resource.relocation:restart", "stop resources and start them again", (_RSCS,),
                 "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
                 "interrupt it, the resources\nare started again. A resource that is not running is just started.",
                 changes=True, example="restart web", needs="cluster", crmsh="same"),
-        Command("promote", "resource:promote", "promote a clone", (_RSC,), "promote RESOURCE", changes=True,
+        Command("promote", "resource.control:promote", "promote a clone", (_RSC,), "promote RESOURCE", changes=True,
                 edits=True, example="promote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
-        Command("demote", "resource:demote", "demote a clone", (_RSC,), "demote RESOURCE", changes=True,
+        Command("demote", "resource.control:demote", "demote a clone", (_RSC,), "demote RESOURCE", changes=True,
                 edits=True, example="demote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
-        Command("manage", "resource:manage", "let the cluster manage a resource", (_RSC,), "manage RESOURCE",
+        Command("manage", "resource.control:manage", "let the cluster manage a resource", (_RSC,), "manage RESOURCE",
                 changes=True, edits=True, example="manage web", crmsh="same"),
-        Command("unmanage", "resource:unmanage", "stop managing a resource, without stopping it", (_RSC,),
+        Command("unmanage", "resource.control:unmanage", "stop managing a resource, without stopping it", (_RSC,),
                 "unmanage RESOURCE", edits=True, example="unmanage web", crmsh="same"),
-        Command("maintenance", "resource:maintenance", "turn maintenance mode on or off for a resource",
+        Command("maintenance", "resource.control:maintenance", "turn maintenance mode on or off for a resource",
                 (_RSC, Argument("on|off", "", ("on", "off"), optional=True)),
                 "maintenance RESOURCE [on|off]\n\nUnlike an unmanaged resource, a resource in maintenance mode is "
                 "not monitored.",
                 edits=True, example="maintenance web on\nmaintenance web off", crmsh="same"),
-        Command("move", "moving:move", "move a resource to a node", (_RSC, _NODE, _HOW),
+        Command("move", "resource.relocation:move", "move a resource to a node", (_RSC, _NODE, _HOW),
                 "move RESOURCE [NODE] [--keep] [--lifetime DURATION] [force]\n\nWaits until the resource has moved, "
                 "then removes the constraint cli-prefer-RESOURCE, unless the\nresource would move straight back. "
                 "--keep retains the constraint until `clear`, and --lifetime for a\nduration (PT10M is ten "
@@ -77,21 +77,21 @@ def _actions() -> tuple[Command, ...]:
                 crmsh="other: waits until the resource has moved, then removes the constraint, so that you need not "
                       "remember it; --keep leaves it. Without a node, no `force` is needed",
                 options=(_KEEP, _LIFETIME)),
-        Command("ban", "moving:ban", "keep a resource off a node", (_RSC, _NODE, _HOW),
+        Command("ban", "resource.relocation:ban", "keep a resource off a node", (_RSC, _NODE, _HOW),
                 "ban RESOURCE [NODE] [--lifetime DURATION] [-y]\n\nNODE defaults to the resource's current node. "
                 "The ban appears in `status`, and lasts until `clear`\nor until its lifetime expires (PT10M is ten "
                 "minutes). Asks for confirmation if no other node can run\nthe resource.", changes=True, confirmed=True,
                 example="ban spare --lifetime PT10M", needs="cluster",
                 crmsh="better: asks before causing an outage",
                 options=(_KEEP._replace(hidden=True), _LIFETIME)),
-        Command("clear", "resource:clear", "remove the constraints created by move and ban", (_RSC, _NODE),
+        Command("clear", "resource.control:clear", "remove the constraints created by move and ban", (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
                 edits=True, example="clear spare", needs="cluster", crmsh="same"),
-        Command("cleanup", "resource:cleanup", "clear failures, so that the cluster tries again",
+        Command("cleanup", "resource.control:cleanup", "clear failures, so that the cluster tries again",
                 (_OPT_RSC, _NODE, _FORCE), "cleanup [RESOURCE] [NODE] [force]", changes=True,
                 example="cleanup web", needs="cluster",
                 crmsh="better: refuses unknown names"),
-        Command("refresh", "resource:refresh",
+        Command("refresh", "resource.control:refresh",
             "delete the operation history and probe again", (_OPT_RSC, _NODE, _FORCE),
                 "refresh [RESOURCE] [NODE] [force]", ("reprobe",), changes=True,
                 example="refresh web node1", needs="cluster",
@@ -102,12 +102,12 @@ def _actions() -> tuple[Command, ...]:
 def _tracing() -> tuple[Command, ...]:
     words = (_RSC, Argument("OPERATION", optional=True), Argument("INTERVAL", optional=True))
     return (
-        Command("trace", "resource:trace", "enable tracing of a resource's agent",
+        Command("trace", "resource.control:trace", "enable tracing of a resource's agent",
                 (*words, Argument("FOLDER", "files", optional=True)),
                 "trace RESOURCE [OPERATION] [INTERVAL] [FOLDER]\n\nWithout OPERATION, traces all operations. Works "
                 "with shell agents that use ocf-shellfuncs.",
                 example="trace web monitor", crmsh="same"),
-        Command("untrace", "resource:untrace",
+        Command("untrace", "resource.control:untrace",
             "disable tracing of a resource's agent", words, "untrace RESOURCE [OPERATION] [INTERVAL]",
                 example="trace web monitor\nuntrace web monitor", crmsh="same"),
     )  # fmt: skip
@@ -115,26 +115,26 @@ def _tracing() -> tuple[Command, ...]:
 
 def resource_level() -> Level:
     looks = (
-        Command("status", "resource:status", "show resources and where they run",
+        Command("status", "resource.control:status", "show resources and where they run",
                 (Argument("RESOURCE", "resources", optional=True, repeat=True),), "status [RESOURCE…]",
                 ("show", "list"), tells=True, example="status web", crmsh="same"),
-        Command("locate", "resource:locate", "show where resources run",
+        Command("locate", "resource.control:locate", "show where resources run",
                 (Argument("RESOURCE", "resources", optional=True, repeat=True),), "locate [RESOURCE…]",
                 tells=True, example="locate web",
                 crmsh="better: without a name it shows all resources"),
-        Command("constraints", "resource:constraints", "show the constraints of a resource", (_RSC,),
+        Command("constraints", "resource.control:constraints", "show the constraints of a resource", (_RSC,),
                 "constraints RESOURCE", tells=True, example="constraints web",
                 crmsh="better: prints statements, and includes ordering constraints"),
-        Command("operations", "resource:operations", "show the operation history", (_OPT_RSC, _NODE),
+        Command("operations", "resource.control:operations", "show the operation history", (_OPT_RSC, _NODE),
                 "operations [RESOURCE] [NODE]", tells=True, example="operations web",
                 crmsh="better: also shows operations that later ones have superseded"),
-        Command("failcount", "resource:failcount", "show, set or delete a resource's fail count on a node",
+        Command("failcount", "resource.control:failcount", "show, set or delete a resource's fail count on a node",
                 (_RSC, _VERB, Argument("NODE", "nodes"), _VALUE, Argument("OPERATION", optional=True),
                  Argument("INTERVAL", optional=True)),
                 "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE\nfailcount RESOURCE set NODE VALUE "
                 "[OPERATION [INTERVAL]]\n\nOPERATION defaults to monitor. Setting 0 without OPERATION clears the "
                 "counts of all operations.", example="failcount web show node1", crmsh="same"),
-        Command("secret", "secret:secret", "keep a parameter out of the CIB",
+        Command("secret", "resource.secret:secret", "keep a parameter out of the CIB",
                 (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
                  Argument("VALUE", optional=True, repeat=True)),
                 "secret RESOURCE set PARAMETER [VALUE|--file PATH] [--skip-unreachable]\n"
@@ -154,20 +154,20 @@ def resource_level() -> Level:
                 example="secret web set passwd sesame", needs="cluster",
                 crmsh="better: all nodes get the value or none does, also those that join or return later",
                 options=_SECRET),
-        Command("why", "status:why", "explain a resource's placement or state", (_RSC, _NODE),
+        Command("why", "toplevel.status:why", "explain a resource's placement or state", (_RSC, _NODE),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nExplains why the resource runs where it "
                 "does, or is stopped, moving or waiting. Each cause comes\nwith the command that removes it.",
                 forms=True, tells=True, example="why web node2", crmsh="new"),
-        Command("scores", "resource:scores", "show the placement scores", (), "scores",
+        Command("scores", "resource.control:scores", "show the placement scores", (), "scores",
                 tells=True, example="scores",
                 crmsh="same"),
     )  # fmt: skip
     attributes = (
-        _attribute("meta", "resource:meta", "meta attribute", "meta web set priority 10", crmsh="same"),
-        _attribute("param", "resource:param", "parameter", "param web set op_sleep 1", crmsh="same"),
+        _attribute("meta", "resource.control:meta", "meta attribute", "meta web set priority 10", crmsh="same"),
+        _attribute("param", "resource.control:param", "parameter", "param web set op_sleep 1", crmsh="same"),
         _attribute(
             "utilization",
-            "resource:utilization",
+            "resource.control:utilization",
             "utilization attribute",
             "utilization web set memory 512",
             crmsh="same",

@@ -28,24 +28,24 @@ def root_level() -> Level:
                     "demo …\n\nSee `hashell demo --help` for the options.",
                     example="demo", needs="terminal", crmsh="new",
                     options=(Option("--stop", "stop an earlier demo's cluster"), Option("-h --help", "print help"))),
-            Command("check", "textfiles:check", "validate configuration files without a cluster",
+            Command("check", "toplevel.crm_files:check", "validate configuration files without a cluster",
                     (Argument("FILE", "files", repeat=True),),
                     "check [--strict] FILE…\n\nChecks syntax, structure, agents and their parameters, and gives the "
                     "location of each error.\nWarnings fail the check only with --strict. Use - for standard input.",
                     example="check web.crm", crmsh="new", options=(_STRICT,), strict=True),
-            Command("fmt", "textfiles:fmt", "reformat configuration files in the standard style",
+            Command("fmt", "toplevel.crm_files:fmt", "reformat configuration files in the standard style",
                     (Argument("FILE", "files", repeat=True),),
                     "fmt [--check|--diff] FILE…\n\nPreserves comments and meaning, and leaves invalid statements "
                     "unchanged. --check only lists the\nfiles that would change, and --diff only shows the changes. "
                     "Use - for standard input.",
                     example="fmt --diff web.crm", crmsh="new", options=_FORMAT, strict=True),
-            Command("from-keepalived", "keepalived:translate", "convert keepalived.conf to cluster configuration",
+            Command("from-keepalived", "toplevel.keepalived:translate", "convert keepalived.conf to cluster configuration",
                     (Argument("[NODE=]FILE", "files", repeat=True),),
                     "from-keepalived [NODE=]FILE…\n\nPrints statements for `configure load update`. Give each "
                     "node's file, as in node1=FILE, to turn the\npriorities into location preferences. Unsupported "
                     "settings are reported with their line and an\nalternative. Use - for standard input.",
                     example="from-keepalived node1=keepalived.conf", crmsh="new"),
-            Command("report", "report:report", "collect configuration, state, logs and scheduler inputs in a file",
+            Command("report", "history.report:report", "collect configuration, state, logs and scheduler inputs in a file",
                     (_WORDS,), REPORT_HELP, example="report -f 2H trouble", needs="cluster", crmsh="same",
                     options=REPORT_OPTIONS, strict=True),
             Command("completion", "programs:completion", "print the completion script for your login shell",

@@ -16,10 +16,10 @@ _VALUES = (
 
 def sbd_level() -> Level:
     return Level("sbd", "manage SBD fencing through shared disks", (
-        Command("status", "sbd:status", "show the sbd service, watchdogs, disks and fence device", (),
+        Command("status", "cluster.sbd:status", "show the sbd service, watchdogs, disks and fence device", (),
                 "status\n\nShows the status of each node, and warns about problems that would prevent fencing.",
                 example="status", needs="disk", crmsh="same"),
-        Command("configure", "sbd:configure", "show or change timeouts and the watchdog", (
+        Command("configure", "cluster.sbd:configure", "show or change timeouts and the watchdog", (
             Argument("show|NAME=VALUE", "", ("show", *_VALUES)),
             Argument("PART|NAME=VALUE", "", ("disk_metadata", "sysconfig", "property", *_VALUES), optional=True,
                      repeat=True)),
@@ -33,14 +33,14 @@ def sbd_level() -> Level:
                 "fenced node time to\nwrite a crash dump, which requires kdump.",
                 example="configure watchdog-timeout=30", needs="disk",
                 crmsh="better: resources keep running, and no node is wrongly considered fenced", changes_hosts=True),
-        Command("device", "sbd:device", "add or remove a disk", (
+        Command("device", "cluster.sbd:device", "add or remove a disk", (
             Argument("add|remove", "", ("add", "remove")), Argument("DEVICE", "files", repeat=True)),
                 "device add|remove DEVICE…\n\nSBD uses one to three disks; with three, two must be readable. A new "
                 "disk is checked on every node\nbefore anything is written. A disk in use is refused, and a disk "
                 "with data is overwritten only with\n-F.",
                 example="device add /dev/disk2", needs="disk",
                 crmsh="better: does not overwrite a disk that is in use or has data on it", changes_hosts=True),
-        Command("purge", "sbd:purge", "remove SBD from all nodes", (
+        Command("purge", "cluster.sbd:purge", "remove SBD from all nodes", (
             Argument("crashdump", "", ("crashdump",), optional=True),),
                 "purge\npurge crashdump\n\nRemoves the fence device from the configuration, and saves the settings "
                 "as sbd.bak in /etc/default\nor /etc/sysconfig. If no other fence device remains, fencing is "

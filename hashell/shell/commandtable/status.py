@@ -27,14 +27,14 @@ def status_commands() -> tuple[Command, ...]:
         "simple",
     )
     return (
-        Command("status", "status:status", "show the state of the cluster",
+        Command("status", "toplevel.status:status", "show the state of the cluster",
                 (Argument("OPTION", "", words, optional=True, repeat=True),),
                 f"status [{'|'.join(words)}] [--output-as=text|json|xml]\n\n{OUTPUT}", ("st",), forms=True,
-                tells=True, example="status bynode inactive", crmsh="same", parser="hashell.shell.commands.status"),
-        Command("verify", "status:verify", "check the configuration of the cluster",
+                tells=True, example="status bynode inactive", crmsh="same", parser="hashell.shell.commands.toplevel.status"),
+        Command("verify", "toplevel.status:verify", "check the configuration of the cluster",
                 (Argument("scores", "", ("scores",), optional=True),), "verify [scores]", tells=True, example="verify",
                 crmsh="same"),
-        Command("why", "status:why", "explain the state of a resource or node",
+        Command("why", "toplevel.status:why", "explain the state of a resource or node",
                 (Argument("RESOURCE|NODE", "members"), Argument("NODE", "nodes", optional=True)),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nFor a resource, shows the scheduler's "
                 "reasons for its placement, each with the command that removes\nit. For a node, shows its state and "

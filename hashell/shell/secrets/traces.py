@@ -16,7 +16,7 @@ from hashell.client.undo.change import Change
 from hashell.client.undo.record import Record, change_from_xml, change_to_xml, read_owned_file
 from hashell.lightclass import dataclass, field
 from hashell.model.secrets import PLACEHOLDER, has_secret_argument
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.settings import cache_dir
 
 

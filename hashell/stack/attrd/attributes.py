@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model import patterns
-from hashell.model.durations import milliseconds
-from hashell.model.scores import add_scores, score
-from hashell.model.values import integer, is_true
+from hashell.model.values import patterns
+from hashell.model.values.durations import milliseconds
+from hashell.model.values.scalars import integer, is_true
+from hashell.model.values.scores import add_scores, score
 from hashell.stack.wire.access.verdicts import PROTOCOL, RESERVED, SHUTDOWN
 
 INSTANCE, UTILIZATION = "instance_attributes", "utilization"

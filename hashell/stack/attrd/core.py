@@ -32,13 +32,13 @@ from collections.abc import Callable, Mapping, Sequence
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.document import Rc, rc_text
 from hashell.model.diagnostics import quote_for_log
-from hashell.model.document import Rc, rc_text
-from hashell.model.values import is_true
-from hashell.stack.attrd import messages, resuming
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import is_true
+from hashell.stack.attrd import messages, restart_recovery
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, parse_dampening
-from hashell.stack.attrd.cibwrites import CibWrites
+from hashell.stack.attrd.cib_writes import CibWrites
 from hashell.stack.attrd.updates import expand_update
 from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
@@ -191,8 +191,8 @@ class AttrdCore:
         if self._is_writer() and any(name not in before and name != self.node for name in self.members):
             effects.append(self._send_list(messages.sync_response(list(self.table))))
         if self.table.resumed and self.node in self.members and self.node not in before:
-            self._looks_until = now + resuming.LAST_LOOK
-            effects.append(SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK))
+            self._looks_until = now + restart_recovery.LAST_LOOK
+            effects.append(SetTimer(_SECOND_LOOK, restart_recovery.SECOND_LOOK))
         effects += self._write_placed()
         return effects + self._apply_election_effects(self.election.check(list(self.members)), now)
 
@@ -481,10 +481,12 @@ class AttrdCore:
 
     def _adopt_late_values(self, rc: int, found: etree._Element | None, now: float) -> list[Effect]:
         if rc or found is None:
-            return [SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK)] if rc == Rc.ENOTCONN else []
-        new = resuming.recover_values(self.table, self.node, self.node_id, found)
+            return [SetTimer(_SECOND_LOOK, restart_recovery.SECOND_LOOK)] if rc == Rc.ENOTCONN else []
+        new = restart_recovery.recover_values(self.table, self.node, self.node_id, found)
         effects: list[Effect] = [self._send_list(messages.sync_response(new))] if new else []
-        return effects + (self._refresh(now, wiped=True) if resuming.has_deleted(self.table, self.node, found) else [])
+        return effects + (
+            self._refresh(now, wiped=True) if restart_recovery.has_deleted(self.table, self.node, found) else []
+        )
 
     def timer(self, name: str, now: float) -> list[Effect]:
         """Handle the expiry of the election timer, a dampening timer or the recheck of this node's values."""

@@ -7,13 +7,13 @@ import logging
 from functools import partial
 from types import MappingProxyType
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import Rc
+from hashell.model.cib.document import Rc
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.attrd import resuming
+from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
+from hashell.stack.daemon_base import Daemon, cpu_time
 from hashell.stack.effects import AskCib, SendAlert
-from hashell.stack.frame import Daemon, cpu_time
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.attrd.messages import PROTOCOL
@@ -91,14 +91,14 @@ class AttrdDaemon(Daemon[AttrdCore]):
 
     async def _recover_or_clear_attributes(self) -> None:
         """Recover this node's attributes from the CIB if only this daemon restarted; otherwise delete them."""
-        path, core = resuming.values_path(self.link.name), self.core
-        core.table.complete, tries = not self.settings.resumes, resuming.TRIES
+        path, core = restart_recovery.values_path(self.link.name), self.core
+        core.table.complete, tries = not self.settings.resumes, restart_recovery.TRIES
         while True:
             client = CibClient(self.settings, "pacemaker-attrd")
             try:
                 await client.connect(_RECONNECT_SECONDS)
                 if self.settings.resumes:
-                    resuming.recover_values(core.table, core.node, core.node_id, await client.query(xpath=path))
+                    restart_recovery.recover_values(core.table, core.node, core.node_id, await client.query(xpath=path))
                 else:
                     await client.delete_xpath(path)
                 return
@@ -107,7 +107,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
                     log.warning("cannot recover or clear this node's old transient attributes: %s", error)
                 if not (self.settings.resumes and (tries := tries - 1)):
                     return
-                await asyncio.sleep(resuming.PAUSE)
+                await asyncio.sleep(restart_recovery.PAUSE)
             except (IpcError, TimeoutError) as error:
                 log.debug("the CIB manager cannot be reached: %s", error)
                 await asyncio.sleep(_RECONNECT_SECONDS / 10)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
 from hashell.stack.attrd.attributes import AttributeTable, expand
 
 

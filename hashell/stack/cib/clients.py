@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model import acl
+from hashell.model.cib import acl
 
 
 @dataclass(slots=True)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model.document import Rc
+from hashell.model.cib.document import Rc
 from hashell.stack.cib import changes, receipts, term
 from hashell.stack.cib.partition import Partition, Tally, Verdict
 from hashell.stack.effects import Effect, SendPeer, SetTimer

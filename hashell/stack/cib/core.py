@@ -33,15 +33,17 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model import acl
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib import acl
+from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.document import CallOption, Rc, copy_tree, rc_text
+from hashell.model.cib.feature_set import newest_schema
+from hashell.model.cib.limits import find_message_violation
+from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
-from hashell.model.digest import digest_v2
-from hashell.model.document import CallOption, Rc, copy_tree, rc_text
-from hashell.model.featureset import newest_schema
+from hashell.model.exit_codes import ExitCode
+from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_watchdog_fencing
-from hashell.model.readable import find_message_violation
 from hashell.model.request.apply import (
     CibOutcome,
     CibRequest,
@@ -53,15 +55,13 @@ from hashell.model.request.apply import (
 )
 from hashell.model.request.status import execute_request
 from hashell.model.schema import upgrade_target
-from hashell.model.selffencing import read_watchdog_option_ms
-from hashell.model.values import integer
-from hashell.model.version import CibVersion, counter
-from hashell.stack.cib import changes, counted, receipts, singly, term
+from hashell.model.values.scalars import integer
+from hashell.stack.cib import changes, legacy_modify, receipts, split_transactions, term
 from hashell.stack.cib.clients import LocalClient, group_subscribers
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.cib.meetings import PeerVersions
-from hashell.stack.cib.renewals import LegacyResyncs
+from hashell.stack.cib.legacy_resync import LegacyResyncs
+from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storagereport
@@ -177,12 +177,12 @@ class CibCore:
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} of {client.name or client_id}: {reason}")
             return [log, *self._answer(element, Rc.EOPNOTSUPP, None)]
-        if singly.needs_splitting(self.document, element):
+        if split_transactions.needs_splitting(self.document, element):
             return self._commit_split_transaction(client, element)
         host = element.get("cib_host")
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
-            counted.wrap_in_section(self.document, element)
+            legacy_modify.wrap_in_section(self.document, element)
             term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
@@ -196,7 +196,7 @@ class CibCore:
         rc = 0
         if not client.privileged:
             rc = perform(self.document, trial, RequestContext(primary=self.primary, groups=self._groups)).rc
-        parts = singly.extract_commands(element)
+        parts = split_transactions.extract_commands(element)
         if rc or not parts:
             return self._answer(element, rc, None)
         for part in parts:

@@ -9,21 +9,21 @@ import time
 from collections.abc import Awaitable, Sequence
 from pathlib import Path
 
-from hashell.model import acl
+from hashell.model.cib import acl
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.cib.sections import HIGHEST_SCHEMA
+from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
-from hashell.model.document import CallOption, Rc
 from hashell.model.schema import schema_names
-from hashell.model.sections import HIGHEST_SCHEMA
-from hashell.model.version import CibVersion, counter
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
-from hashell.stack.cib import xpathtrial
+from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.core import CibCore
+from hashell.stack.cib.disk_writer import DiskWriter, report
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.cib.savequeue import DiskWriter, report
 from hashell.stack.cib.storage import CibDirectory, CibStorage
+from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
-from hashell.stack.frame import Daemon
 from hashell.stack.runtime import log_level
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
@@ -106,7 +106,7 @@ class CibDaemon(Daemon[CibCore]):
     def request(self, client: Client, request: Request) -> Awaitable[None] | None:
         if request.element.get("cib_op") == "register":
             client.name = request.element.get("cib_clientname") or client.name
-        doubtful = [] if client.privileged else xpathtrial.find_complex_expressions(request.element)
+        doubtful = [] if client.privileged else xpath_limits.find_complex_expressions(request.element)
         if doubtful:
             client.account.begin()
             client.keep()
@@ -117,7 +117,7 @@ class CibDaemon(Daemon[CibCore]):
         """Execute a request unless its XPath expressions are slow enough to block other clients."""
         try:
             try:
-                affordable = await xpathtrial.is_affordable(self.core.document, expressions)
+                affordable = await xpath_limits.is_affordable(self.core.document, expressions)
             finally:
                 client.account.end()
             if affordable:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.version import CibVersion, counter
+from hashell.model.cib.version import CibVersion, counter
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 

@@ -19,16 +19,16 @@ from typing import ClassVar, Protocol
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.digest import digest_v1, digest_v2
+from hashell.model.cib.document import Rc, copy_tree, empty_cib, strip_text
+from hashell.model.cib.feature_set import feature_set_for_schema
+from hashell.model.cib.limits import find_limit_violation
+from hashell.model.cib.sections import HIGHEST_SCHEMA
+from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
-from hashell.model.digest import digest_v1, digest_v2
-from hashell.model.document import Rc, copy_tree, empty_cib, strip_text
-from hashell.model.featureset import feature_set_for_schema
-from hashell.model.readable import find_limit_violation
+from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import find_cib_problems
-from hashell.model.sections import HIGHEST_SCHEMA
-from hashell.model.version import COUNTERS, CibVersion
-from hashell.model.xmltext import parse, pretty
+from hashell.model.text.xml_format import parse, pretty
 
 SERIES = 100
 _LIVE, _SIGNATURE, _SEQUENCE = "cib.xml", "cib.xml.sig", "cib.last"

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
+from hashell.model.cib.version import CibVersion
 from hashell.model.request.apply import CibRequest
-from hashell.model.version import CibVersion
 from hashell.stack.cib.receipts import compute_fingerprint
 from hashell.stack.wire.cib import messages
 

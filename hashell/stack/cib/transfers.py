@@ -5,7 +5,7 @@ sender therefore announces the copy and makes it when the announcement is delive
 from that point, and applies them to the copy before adopting it (docs/reference/daemons.md 2.6).
 
 Nothing is replayed on a copy older than the receiver's CIB or another that either side knows of, because that could
-make it look newer (`meetings.py`).
+make it look newer (`peer_versions.py`).
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.document import copy_tree, shallow_copy
+from hashell.model.cib.document import copy_tree, shallow_copy
+from hashell.model.cib.version import CibVersion
 from hashell.model.request.apply import CibRequest, RequestContext
 from hashell.model.request.status import execute_request
-from hashell.model.version import CibVersion
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 

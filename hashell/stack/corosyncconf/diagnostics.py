@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.exit_codes import ExitCode
 
 
 class ConfSyntax(Diagnostic):

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from difflib import get_close_matches
 from itertools import islice
 
-from hashell.model.characters import check_lines
 from hashell.model.diagnostics import Diagnostic, HashellError, Place
-from hashell.model.inputlimits import MAX_ERRORS, MAX_NESTING
+from hashell.model.text.characters import check_lines
+from hashell.model.text.input_limits import MAX_ERRORS, MAX_NESTING
 from hashell.stack.corosyncconf.diagnostics import ConfSyntax, ConfValue, UnknownKey
 from hashell.stack.corosyncconf.keys import FREE_SECTIONS, SECTIONS, KeyRule
 from hashell.stack.corosyncconf.lines import Kind, read_line

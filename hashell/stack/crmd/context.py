@@ -12,11 +12,11 @@ from typing import Any, NamedTuple
 
 from lxml import etree
 
-from hashell.model.coverage import SchedulerInputPreparer
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
+from hashell.model.cib.feature_set import TIMES, downgrade_node_states, effective_feature_set, is_feature_set_at_least
+from hashell.model.cib.version import FEATURE_SET, feature_set_compatible
 from hashell.model.events import Event
-from hashell.model.featureset import TIMES, downgrade_node_states, effective_feature_set, is_feature_set_at_least
-from hashell.model.version import FEATURE_SET, feature_set_compatible
+from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable

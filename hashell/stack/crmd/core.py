@@ -22,13 +22,13 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.featureset import TRANSACTIONS, feature_set_in_patch, is_feature_set_at_least
+from hashell.model.cib.feature_set import TRANSACTIONS, feature_set_in_patch, is_feature_set_at_least
 from hashell.model.operation import Operation
 from hashell.model.operation.evidence import find_new_failures, read_failure
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.compat.inheritance import INHERITANCE_TIMER
-from hashell.stack.crmd.compat.rejoining import REJOIN_TIMER
+from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
+from hashell.stack.crmd.compat.rejoin_after_fencing import REJOIN_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
@@ -58,7 +58,7 @@ from hashell.stack.crmd.transition.aborts import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.inherited import INHERITED_TIMER
+from hashell.stack.crmd.transition.inherited_operations import INHERITED_TIMER
 from hashell.stack.crmd.transition.remote_batching import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad

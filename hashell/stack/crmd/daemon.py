@@ -18,8 +18,8 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model.acl import SUPERUSERS
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.acl import SUPERUSERS
+from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
 from hashell.stack.crmd import effects as fx
@@ -33,10 +33,10 @@ from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.pulse import PauseDetector
+from hashell.stack.crmd.pause_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
+from hashell.stack.daemon_base import Daemon, cpu_time
 from hashell.stack.effects import AskCib, Effect, FetchMetadata, SendAlert
-from hashell.stack.frame import Daemon, cpu_time
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access import verdicts as access
 from hashell.stack.wire.access.gate import Gate

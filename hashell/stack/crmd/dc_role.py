@@ -6,9 +6,9 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.model.events import EventId
-from hashell.model.selffencing import read_watchdog_option_ms
+from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin

@@ -9,10 +9,10 @@ from collections.abc import Callable, Collection, Sequence
 
 from lxml import etree
 
-from hashell.model.alerts import NODE, AlertEvent
+from hashell.model.cib.alerts import NODE, AlertEvent
+from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.events import EventId
-from hashell.model.featureset import PURGED_BY_ATTRD, is_feature_set_at_least
-from hashell.model.scores import INFINITY
+from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.compat import candidacy
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.dc_role import QUORUM_TIMER

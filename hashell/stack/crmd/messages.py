@@ -10,10 +10,10 @@ from typing import Final
 
 from lxml import etree
 
-from hashell.model.acl import SUPERUSERS
-from hashell.model.commandcodes import ExitCode
+from hashell.model.cib.acl import SUPERUSERS
+from hashell.model.exit_codes import ExitCode
 from hashell.model.waits import WAITS, Wait, encode_waits
-from hashell.stack.crmd.compat.inheritance import InheritedResources
+from hashell.stack.crmd.compat.inherited_resources import InheritedResources
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.model.document import CallOption
-from hashell.model.xmltext import xpath_literal
+from hashell.model.cib.document import CallOption
+from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.transition.engine import TransitionEngine

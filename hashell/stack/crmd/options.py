@@ -1,6 +1,6 @@
 """The cluster options that the controller obeys, read from the `crm_config` section.
 
-Their defaults are those of `model/clusteroptions.py`; docs/reference/daemons.md 3.1 and 3.9 say what each does.
+Their defaults are those of `model/options/cluster.py`; docs/reference/daemons.md 3.1 and 3.9 say what each does.
 Durations are seconds.
 """
 
@@ -12,12 +12,12 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model import acl
-from hashell.model.clusteroptions import PROPERTIES
-from hashell.model.durations import parse_interval
+from hashell.model.cib import acl
+from hashell.model.options.cluster import PROPERTIES
 from hashell.model.query import CibQuery
-from hashell.model.scores import score
-from hashell.model.values import integer, is_true
+from hashell.model.values.durations import parse_interval
+from hashell.model.values.scalars import integer, is_true
+from hashell.model.values.scores import score
 
 
 def parse_seconds(text: str | None, default: float) -> float:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage.use import allows_leases, has_unmanaged_setting, ignores_quorum
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
+from hashell.model.lease_policy.preconditions import allows_leases, has_unmanaged_setting, ignores_quorum
 from hashell.model.operation.history import was_active
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import OpenIpc, WantLease
 from hashell.stack.crmd.fsa import State

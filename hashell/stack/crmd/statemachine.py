@@ -11,11 +11,11 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model.document import CallOption, Rc
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.events import EventId
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.waits import Wait
-from hashell.model.xmltext import xpath_literal
-from hashell.stack.crmd.compat.rejoining import RejoinAfterFencing
+from hashell.stack.crmd.compat.rejoin_after_fencing import RejoinAfterFencing
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dc_role import DcRole
 from hashell.stack.crmd.election import Member, Membership

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from hashell.lightclass import replace
-from hashell.model.coverage.chains import find_reachable
-from hashell.model.ids import base_name
+from hashell.model.lease_policy.chains import find_reachable
+from hashell.model.values.ids import base_name
 from hashell.model.waits import Expiry, Wait, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.fsa import State

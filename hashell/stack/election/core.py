@@ -17,8 +17,8 @@ from enum import IntEnum, StrEnum
 
 from lxml import etree
 
-from hashell.model.values import integer
-from hashell.model.version import FEATURE_SET
+from hashell.model.cib.version import FEATURE_SET
+from hashell.model.values.scalars import integer
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker.envelope import Envelope
 

@@ -12,8 +12,8 @@ import os
 import sys
 from pathlib import Path
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.embedded.layout import BASE_VARIABLE
 

@@ -16,19 +16,19 @@ from pathlib import Path
 from typing import ClassVar
 
 from hashell.atomicfile import write_atomically
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.nodenames import unknown_node_hint
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.node_names import unknown_node_hint
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import layout
-from hashell.stack.embedded.firstcib import first_cib
+from hashell.stack.embedded.initial_cib import first_cib
 from hashell.stack.embedded.layout import Plan
 from hashell.stack.embedded.remotes import Remotes
 from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked, marked_processes
-from hashell.stack.supervisor.prepare import running_pid
-from hashell.stack.wire.ipc.places import remove_stale_dirs
+from hashell.stack.supervisor.startup_checks import running_pid
+from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 _FIRST_PORT, _PORT_STEP, _PORT_TRIES = 5405, 10, 500
 _FENCED_SECONDS = 2.0

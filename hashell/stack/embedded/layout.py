@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.supervisor.marked import NODE_VARIABLE
 from hashell.stack.wire.remote.credentials import KEY
 

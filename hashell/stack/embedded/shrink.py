@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from lxml import etree
 
-from hashell.model.version import CibVersion
+from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
 from hashell.stack.cib.storage import CibDirectory, CibNotWritten, CibStorage, ReadOnlyCibDirectory
 

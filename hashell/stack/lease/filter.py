@@ -17,8 +17,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from hashell.stack.lease import cards, kernel
-from hashell.stack.lease.cards import EgressInterface
+from hashell.stack.lease import interfaces, kernel
+from hashell.stack.lease.interfaces import EgressInterface
 from hashell.stack.lease.program import HIDDEN, STOPPED, lease_program
 
 HOME = Path("/sys/fs/bpf")
@@ -253,7 +253,9 @@ class Filter:
 
     def covers(self, index: int) -> bool:
         """Return whether the filter is attached to this interface."""
-        return self._link(index) is not None or ((self.folder / f"tc-{index}").exists() and cards.has_filter(index))
+        return self._link(index) is not None or (
+            (self.folder / f"tc-{index}").exists() and interfaces.has_filter(index)
+        )
 
     def _link(self, index: int) -> int | None:
         """Return the cached descriptor of the interface's BPF link, or None."""
@@ -279,8 +281,8 @@ class Filter:
         elif (link := self._new_link(index, program)) is not None:
             self._name(link, f"link-{index}")
         else:
-            if not (known and cards.has_filter(index)):
-                cards.put_filter(index, program)
+            if not (known and interfaces.has_filter(index)):
+                interfaces.put_filter(index, program)
             self._name(program, f"tc-{index}", anew=not known)
         self._renewed[index] = program
 
@@ -308,7 +310,7 @@ class Filter:
         (self.folder / f"link-{index}").unlink(missing_ok=True)
         if (self.folder / f"tc-{index}").exists():
             try:
-                cards.drop_filter(index)
+                interfaces.drop_filter(index)
             except OSError:
                 pass  # the interface is gone, and its filter with it
             (self.folder / f"tc-{index}").unlink()

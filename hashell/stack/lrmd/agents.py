@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from hashell.lightclass import replace
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.events import EventId
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob

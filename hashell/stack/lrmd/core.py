@@ -13,11 +13,11 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.values import integer
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
+from hashell.model.values.scalars import integer
 from hashell.ra.agent import AgentId
 from hashell.stack.effects import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
 from hashell.stack.lrmd.effects import RunAlert

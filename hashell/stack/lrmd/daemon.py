@@ -6,14 +6,14 @@ import asyncio
 import logging
 
 from hashell.model.diagnostics import HashellError
-from hashell.ra.address.keeper import AddressDispatcher
+from hashell.ra.address.dispatcher import AddressDispatcher
 from hashell.ra.classes import AgentClass
 from hashell.ra.ocf import OcfClass
 from hashell.ra.stonith import StonithClass
 from hashell.settings import NodeSettings
-from hashell.stack.lease.register import LeaseGuard
+from hashell.stack.lease.address_guard import LeaseGuard
+from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.lrmd.fencing import FenceResources
-from hashell.stack.lrmd.frame import ExecutorBase
 
 log = logging.getLogger(__name__)
 

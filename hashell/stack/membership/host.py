@@ -10,12 +10,12 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import effects as common
 from hashell.stack.background import BackgroundTasks
-from hashell.stack.corosyncconf.atstart import is_restart_only
+from hashell.stack.corosyncconf.restart_keys import is_restart_only
 from hashell.stack.effects import Effect
 from hashell.stack.faults import internal_error, is_refused
 from hashell.stack.lease.clocks import not_after_now, steady_time
@@ -23,9 +23,9 @@ from hashell.stack.membership import effects as ring
 from hashell.stack.membership.cfg.core import ACTIVATE
 from hashell.stack.membership.clocks import read_clocks
 from hashell.stack.membership.core import RingNode
-from hashell.stack.membership.effective import EffectiveConfig
-from hashell.stack.membership.names import NameNotResolved, NameResolver
+from hashell.stack.membership.effective_config import EffectiveConfig
 from hashell.stack.membership.rejections import Rejections
+from hashell.stack.membership.resolver import NameNotResolved, NameResolver
 from hashell.stack.membership.stalls import Stalls
 from hashell.stack.membership.storage import RingStorage
 from hashell.stack.membership.timers import LazyTimers

@@ -11,14 +11,14 @@ from pathlib import Path
 
 from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
+from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time
 from hashell.stack.lease.core import Lease
 from hashell.stack.lease.filter import OPEN, Filter, check_clock, pin_directory
-from hashell.stack.lease.keeper import InterfaceWatcher
-from hashell.stack.lease.leftover import remove_if_unused
-from hashell.stack.lease.muteness import BlockedAddresses
+from hashell.stack.lease.filter_cleanup import remove_if_unused
+from hashell.stack.lease.interface_watcher import InterfaceWatcher
 from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.terms.core import KEYS, RingLease
+from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hashell.stack.membership.lateness import LatencyHistory
+from hashell.stack.membership.latency import LatencyHistory
 
 TICK = 0.1
 BEATS = 10  # per tick

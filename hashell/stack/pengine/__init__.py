@@ -30,8 +30,8 @@ from hashell.lightclass import dataclass
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
     from hashell.model.diagnostics import Diagnostic
+    from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.workingset import WorkingSet
 
 

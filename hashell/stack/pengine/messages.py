@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, Place, Severity
+from hashell.model.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

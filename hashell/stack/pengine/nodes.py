@@ -10,7 +10,7 @@ import struct
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from hashell.model.values import INT_MAX, integer
+from hashell.model.values.scalars import INT_MAX, integer
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.mergesort import merge_sort
 from hashell.stack.pengine.state import ScoredNode

@@ -11,8 +11,8 @@ from hashell.stack.pengine.state import Action, Colocation, Location, Node, Orde
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
     from hashell.model.diagnostics import Diagnostic
+    from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.ledger import Ledger
 
 

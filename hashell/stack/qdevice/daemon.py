@@ -10,11 +10,11 @@ import ssl
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.ra.process import RunningProcess
 from hashell.settings import NodeSettings
-from hashell.stack.frame import Daemon
+from hashell.stack.daemon_base import Daemon
 from hashell.stack.qdevice.certificates import FOLDER, tls_context
 from hashell.stack.qdevice.core import CastVote, Close, Connect, Qdevice, QdeviceConfig, RunHeuristics, Send, StartTls
 from hashell.stack.qdevice.diagnostics import BadDevice

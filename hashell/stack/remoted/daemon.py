@@ -18,13 +18,13 @@ from typing import Any, ClassVar
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agents import is_fence_agent
 from hashell.ra.classes import AgentClass
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect, ReplyClient, SendEvent
-from hashell.stack.lrmd.frame import ExecutorBase
+from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.remoted import schemas
 from hashell.stack.remoted.endpoints import Endpoints
 from hashell.stack.remoted.logs import configure_logging

@@ -6,7 +6,7 @@ import errno
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.remoted.relay import Relay
 from hashell.stack.wire.access.gate import Gate

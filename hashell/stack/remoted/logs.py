@@ -6,7 +6,7 @@ import logging
 from collections.abc import Mapping
 from pathlib import Path
 
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 from hashell.stack.logfile import LogFile
 
 # Names that select this daemon in PCMK_debug.

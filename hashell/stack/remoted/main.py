@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from hashell.stack.remoted import firstprocess
+from hashell.stack.remoted import container_init
 
 _NAME = "hashell-remoted"
 HELP = f"""usage: {_NAME} [-p PORT] [--settings FILE]
@@ -33,11 +33,11 @@ def main(argv: list[str] | None = None) -> int:
             print(f"{_NAME}: error: unknown option or missing value: {name} (see `{_NAME} --help`)", file=sys.stderr)
             return 64
         given[_OPTIONS[name]] = value if sign else words.pop(0)
-    first = firstprocess.prepare(os.environ, os.getpid())
+    first = container_init.prepare(os.environ, os.getpid())
     if "port" in given:
         os.environ.update(PCMK_remote_port=given["port"])
     if first:
-        return firstprocess.run_as_init(lambda: _serve(given.get("settings", "")))
+        return container_init.run_as_init(lambda: _serve(given.get("settings", "")))
     return _serve(given.get("settings", ""))
 
 

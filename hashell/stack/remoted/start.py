@@ -11,9 +11,9 @@ from hashell.settings import NodeSettings
 from hashell.stack.interpreter import sanitize_path
 from hashell.stack.remoted import daemon
 from hashell.stack.runtime import run_daemon
-from hashell.stack.supervisor.folders import make_remote_directories
+from hashell.stack.supervisor.directories import make_remote_directories
 from hashell.stack.supervisor.settingsfile import read_settings
-from hashell.stack.wire.ipc.places import remove_stale_dirs
+from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 
 def serve(file: str) -> int:

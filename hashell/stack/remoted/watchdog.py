@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.durations import milliseconds
+from hashell.model.values.durations import milliseconds
 from hashell.stack.supervisor.nodelock import process_facts
 from hashell.stack.watchdog.sbd import PID_FILE, read_variables, resets_in
 from hashell.stack.watchdog.sbdoptions import parse_options

@@ -14,19 +14,19 @@ import time
 
 from lxml import etree
 
-from hashell.model.clusteroptions import option_value
-from hashell.model.commandcodes import ExitCode
-from hashell.model.dates import local_now
+from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.diagnostics import Severity
-from hashell.model.document import copy_tree, empty_cib
 from hashell.model.events import EventId
-from hashell.model.values import integer
+from hashell.model.exit_codes import ExitCode
+from hashell.model.options.cluster import option_value
+from hashell.model.values.dates import local_now
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.stack.frame import Daemon
+from hashell.stack.daemon_base import Daemon
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.gcpause import collector_paused
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.stack.schedulerd.inputs import DEFAULTS, InputStore
+from hashell.stack.schedulerd.saved_inputs import DEFAULTS, InputStore
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.server import Client, Request

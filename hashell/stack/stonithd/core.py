@@ -8,7 +8,7 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
   the owner receives too. Only then do clients get their replies and notifications.
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
-Theory of operation: `operations.py` has the operations from the request to the answers, `owner.py` drives those that we
+Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those that we
 own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers. `InputContext` brings
 time, an unused id and a random number into each input.
 """
@@ -20,24 +20,24 @@ from types import MappingProxyType
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import AgentMetadata
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.timing import RingTiming
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import historysync, owner, resetting
+from hashell.stack.stonithd import coordinator, history_sync, watchdog_wait
 from hashell.stack.stonithd.calls import Call, Caller
-from hashell.stack.stonithd.cibdevices import FencingConfiguration
+from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.marks import ALREADY_REBOOTED, Process
-from hashell.stack.stonithd.moment import InputContext
-from hashell.stack.stonithd.needless import ALREADY_FENCED
+from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.operations import Operations
+from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
+from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
 from hashell.stack.stonithd.registration import RegistrationResult, change_devices, change_levels
-from hashell.stack.stonithd.selffencing import MustLeave
+from hashell.stack.stonithd.self_fencing import MustLeave
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
 from hashell.stack.wire.stonithd.operation import (
@@ -62,7 +62,7 @@ class Fencer(Operations):
         super().__init__(local, told)
         self._process = process or Process()
         self._configured: list[DeviceSpec] = []
-        self._telling = historysync.HistoryBroadcaster(local, self.history)
+        self._telling = history_sync.HistoryBroadcaster(local, self.history)
         self._quorate = True  #: as far as we know
         self._announced: dict[str, None] = {}
         self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
@@ -243,7 +243,7 @@ class Fencer(Operations):
             if drive.op.outcome is None and self._is_excluded(drive.op.target):
                 # The target may have fed its watchdog until now.
                 drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
-                effects += self._announce_timeout(drive, resetting.start_wait(drive))
+                effects += self._announce_timeout(drive, watchdog_wait.start_wait(drive))
         return effects
 
     def _is_excluded(self, node: str) -> bool:
@@ -277,10 +277,12 @@ class Fencer(Operations):
         effects += self._telling.handle_membership(before, members, joined)
         for name in joined:
             for drive in self._drives_for(name):
-                effects += self._announce_timeout(drive, resetting.handle_target_return(drive, resumed=name in resumed))
+                effects += self._announce_timeout(
+                    drive, watchdog_wait.handle_target_return(drive, resumed=name in resumed)
+                )
         for name in left:
             for drive in list(self._drives.values()):
-                effects += self._announce_timeout(drive, owner.peer_lost(drive, name))
+                effects += self._announce_timeout(drive, coordinator.peer_lost(drive, name))
             for op in [o for o in self.history.ops.values() if o.pending and self._in_charge_of(o) == name]:
                 if op.id not in self._drives:
                     op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
@@ -297,9 +299,9 @@ class Fencer(Operations):
             if drive is None:
                 return []
             if op == "st_query":
-                return self._announce_timeout(drive, owner.handle_query_reply(drive, sender, element))
+                return self._announce_timeout(drive, coordinator.handle_query_reply(drive, sender, element))
             return self._announce_timeout(
-                drive, owner.handle_action_result(drive, sender, messages.read_outcome(element))
+                drive, coordinator.handle_action_result(drive, sender, messages.read_outcome(element))
             )
         handler = self._peer_handlers.get(op)
         if handler is None:
@@ -314,7 +316,7 @@ class Fencer(Operations):
             self._needless.heard([sender], ())
         effects = self._selves.record_greeting(sender, element)
         for drive in self._drives_for(sender):
-            effects += resetting.handle_target_greeting(drive, self._marks.of(sender))
+            effects += watchdog_wait.handle_target_greeting(drive, self._marks.of(sender))
         return effects
 
     def _peer_query(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
@@ -397,10 +399,10 @@ class Fencer(Operations):
         target = (data.get("st_target") or "") if data is not None else ""
         if call.options & CallOption.CLEANUP:
             self.history.clean(target)  # the client may query the history before the broadcast returns
-            message = historysync.cleanup_message(target)
+            message = history_sync.cleanup_message(target)
             return [self._answer(call, messages.reply(call.element, SUCCESS)), SendPeer(message)]
         if call.options & CallOption.BROADCAST:
-            message = historysync.broadcast_message(list(self.history.ops.values()))
+            message = history_sync.broadcast_message(list(self.history.ops.values()))
             return [self._answer(call, messages.reply(call.element, SUCCESS)), SendPeer(message)]
         listed = None
         if ops := self.history.newest_first(target):
@@ -417,11 +419,11 @@ class Fencer(Operations):
         if sender == self.local:
             self._telling.heard(all_known=True)
             return self._clients.notify("st_notify_history_synced", SUCCESS, None)
-        merged = historysync.merge(self.history, element, self.local, at.wall, self._stays_pending)
+        merged = history_sync.merge(self.history, element, self.local, at.wall, self._stays_pending)
         self._telling.heard(all_known=not merged.news)
         tell = [op for op in merged.news if op.id not in self._announced]
         self._announced.update(dict.fromkeys(op.id for op in tell))
-        effects: list[Effect] = [SendPeer(historysync.broadcast_message(tell))] if tell else []
+        effects: list[Effect] = [SendPeer(history_sync.broadcast_message(tell))] if tell else []
         for op in merged.closed:
             if op.id in self._drives:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
@@ -441,7 +443,7 @@ class Fencer(Operations):
         return self.table.agent_metadata(agent.type, meta, at.now)
 
     def timer(self, name: str, at: InputContext) -> list[Effect]:
-        if name == historysync.TIMER:
+        if name == history_sync.TIMER:
             return self._telling.over()
         kind, _, rest = name.partition(":")
         if kind == "run":
@@ -455,17 +457,17 @@ class Fencer(Operations):
         if drive is None:
             return []
         if what == "query":
-            return self._announce_timeout(drive, owner.handle_query_timeout(drive))
+            return self._announce_timeout(drive, coordinator.handle_query_timeout(drive))
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             member = self._is_alive(drive.op.target)
-            return self._announce_timeout(drive, resetting.finish_wait(drive, member=member, quorate=self._quorate))
+            return self._announce_timeout(drive, watchdog_wait.finish_wait(drive, member=member, quorate=self._quorate))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
-            return self._announce_timeout(drive, owner.resume_self_fencing(drive, has_watchdog=has_watchdog))
+            return self._announce_timeout(drive, coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog))
         if what == "peer":
-            return self._announce_timeout(drive, owner.handle_action_result(drive, drive.peer, timed_out))
-        return self._announce_timeout(drive, owner.handle_total_timeout(drive, timed_out))
+            return self._announce_timeout(drive, coordinator.handle_action_result(drive, drive.peer, timed_out))
+        return self._announce_timeout(drive, coordinator.handle_total_timeout(drive, timed_out))
 
     def check_invariants(self) -> None:
         """Raise AssertionError if the fencer's state is inconsistent."""

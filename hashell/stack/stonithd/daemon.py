@@ -18,11 +18,11 @@ from typing import ClassVar
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import AgentMetadata, parse_metadata
-from hashell.model.commandcodes import ExitCode
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.values import integer_of
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
 from hashell.ra.fence import FenceAgents
@@ -30,16 +30,16 @@ from hashell.ra.orphans import AgentRecord
 from hashell.ra.registry import agent_working_directory
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
+from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
-from hashell.stack.frame import Daemon
-from hashell.stack.stonithd import selffencing
-from hashell.stack.stonithd.cibdevices import concerns_fencing, read_configuration
+from hashell.stack.stonithd import self_fencing
+from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.marks import Process
-from hashell.stack.stonithd.moment import InputContext
-from hashell.stack.stonithd.secretsync import keep_secrets_synced
-from hashell.stack.stonithd.selffencing import MustLeave, SaveWatchdogTimeouts
+from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.secret_sync import keep_secrets_synced
+from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict, classify_request
@@ -215,7 +215,7 @@ class FencerDaemon(Daemon[Fencer]):
             self.perform(self.core.agent_ended(run, FenceResult(1, ExecStatus.CANCELLED), self.now()))
 
     async def _run(self, run: int, job: AgentJob) -> None:
-        if job.agent.type == selffencing.AGENT:
+        if job.agent.type == self_fencing.AGENT:
             self._reset_ourselves(run, job.action)
             return
         try:
@@ -237,8 +237,8 @@ class FencerDaemon(Daemon[Fencer]):
             self.perform(self.core.agent_ended(run, FenceResult(0, ExecStatus.DONE), self.now()))
 
     async def _fetch(self, agent: AgentId) -> None:
-        if agent.type == selffencing.AGENT:
-            self.perform(self.core.metadata(agent, selffencing.METADATA, self.now()))
+        if agent.type == self_fencing.AGENT:
+            self.perform(self.core.metadata(agent, self_fencing.METADATA, self.now()))
             return
         meta: AgentMetadata | None = None
         try:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import IntFlag, StrEnum
 
-from hashell.model.agentmeta import AgentMetadata
-from hashell.model.durations import interval_ms, ms_to_s
-from hashell.model.fencehosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
+from hashell.model.agent_metadata import AgentMetadata
+from hashell.model.values.durations import interval_ms, ms_to_s
+from hashell.model.values.fence_hosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.stack.stonithd.arguments import agent_arguments
 
 FENCING_ACTIONS = ("off", "reboot", "on")

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import AgentMetadata
-from hashell.model.fencehosts import parse_host_list
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_metadata import AgentMetadata
+from hashell.model.values.fence_hosts import parse_host_list
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, FetchMetadata, LogLine, SetTimer
 from hashell.stack.stonithd.arguments import agent_action

@@ -11,17 +11,17 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.values import integer_of
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.device import Device
-from hashell.stack.stonithd.devicelist import device_list
 from hashell.stack.stonithd.devices import DeviceTable, Found
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.moment import InputContext
-from hashell.stack.stonithd.needless import ALREADY_FENCED, RedundancyTracker
-from hashell.stack.stonithd.nodeids import NodeIds
+from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.node_ids import NodeIds
+from hashell.stack.stonithd.query_reply import device_list
+from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, RedundancyTracker
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, Outcome

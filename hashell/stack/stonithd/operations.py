@@ -1,6 +1,6 @@
 """The life cycle of fencing operations, from a client's request to the replies. Pure.
 
-`owner.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation on the
+`coordinator.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation on the
 owner's broadcast. Duplicate requests wait for the result of the operation in progress.
 """
 
@@ -12,20 +12,20 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.events import Event, EventId
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import owner
+from hashell.stack.stonithd import coordinator
 from hashell.stack.stonithd.calls import Call, Callers, timeout_events
 from hashell.stack.stonithd.devices import DeviceTable
-from hashell.stack.stonithd.drive import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.marks import PeerIdentities
-from hashell.stack.stonithd.needless import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
-from hashell.stack.stonithd.nodeids import NodeIds
+from hashell.stack.stonithd.membership_view import MembershipView
+from hashell.stack.stonithd.node_ids import NodeIds
+from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
+from hashell.stack.stonithd.process_identity import PeerIdentities
 from hashell.stack.stonithd.queues import RunQueue
-from hashell.stack.stonithd.ring import MembershipView
-from hashell.stack.stonithd.selffencing import SelfFencing
+from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
+from hashell.stack.stonithd.self_fencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE, CallOption, find_data
@@ -81,7 +81,7 @@ class Operations:
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
         drive = self._drives.get(twin.id)
-        return drive is not None and owner.covers_current_loss(drive, self._ring)
+        return drive is not None and coordinator.covers_current_loss(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
         """Ask another fencer to coordinate the fencing of this node."""
@@ -119,7 +119,7 @@ class Operations:
         self._drives[op.id] = drive
         if not self._members:
             return [LogLine("warning", "not connected to the cluster"), *end(drive, NO_DEVICE)]
-        return self._announce_timeout(drive, owner.begin(drive))
+        return self._announce_timeout(drive, coordinator.begin(drive))
 
     def _drives_for(self, target: str) -> list[OwnedOperation]:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]

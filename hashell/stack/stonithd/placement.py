@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
-from hashell.model.ids import base_name
+from hashell.model.values.dates import from_epoch
+from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

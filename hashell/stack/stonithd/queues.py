@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.events import EventId
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.stack.effects import Effect
 from hashell.stack.stonithd.devices import DeviceSpec, DeviceTable
 from hashell.stack.stonithd.topology import Topology, read_level

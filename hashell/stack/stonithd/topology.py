@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model import patterns
-from hashell.model.values import integer_of
+from hashell.model.values import patterns
+from hashell.model.values.scalars import integer_of
 
 MAX_LEVEL = 9
 

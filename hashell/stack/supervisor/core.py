@@ -24,8 +24,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.events import EventId
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 
 QUICK_DEATH_SECONDS = 20.0

@@ -19,13 +19,13 @@ from typing import ClassVar
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.frame import Daemon
+from hashell.stack.daemon_base import Daemon
 from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
-from hashell.stack.supervisor.notice import UnresponsiveAttribute
+from hashell.stack.supervisor.unresponsive_attribute import UnresponsiveAttribute
 from hashell.stack.watchdog import guard, sbd
-from hashell.stack.watchdog.keeping import WatchdogManager
+from hashell.stack.watchdog.manager import WatchdogManager
 from hashell.stack.watchdog.quorumloss import QuorumLoss
 from hashell.stack.watchdog.vote import ShutdownVote
 from hashell.stack.wire.access.gate import Gate

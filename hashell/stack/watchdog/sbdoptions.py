@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hashell.model.durations import milliseconds
-from hashell.model.selffencing import USUAL_WATCHDOG_MS
+from hashell.model.options.self_fencing import USUAL_WATCHDOG_MS
+from hashell.model.values.durations import milliseconds
 
 _SYNTAX = "cDhPRTvWzZC:d:F:I:n:p:r:s:S:t:w:1:2:3:4:5:"
 _TRUE = ("1", "on", "true", "y", "yes")

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.ids import base_name
+from hashell.model.values.ids import base_name
+from hashell.status.board.fencing_problems import STARTING
 from hashell.status.board.problem import Problem
-from hashell.status.board.unfenced import STARTING
 from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
-from hashell.model.ids import base_name
+from hashell.model.agent_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.operation.evidence import read_output, read_reason
 from hashell.model.query.agents import read_agent
-from hashell.model.values import integer, integer_of
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer, integer_of
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.state import Resource

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
-from hashell.model.advice import commands_in
+from hashell.model.remedies import commands_in
 from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.board.problems import MAINTENANCE, STANDBY, report_no_fence_device
 from hashell.status.board.views import Board

@@ -5,27 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.lightclass import replace
-from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
+from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
+from hashell.model.values.ids import base_name
 from hashell.status.board.absences import explain_absences
-from hashell.status.board.cures import (
+from hashell.status.board.failure_problems import (
     CLEANUP,
     advise_on_failure,
     describe_frequency,
     failure_times,
     group_failure_problems,
 )
-from hashell.status.board.migrating import describe_rolling_step, find_mixed_cluster_problems
-from hashell.status.board.problem import Problem, abbreviate_names
-from hashell.status.board.storage import list_storage_problems
-from hashell.status.board.unfenced import (
+from hashell.status.board.fencing_problems import (
     RING,
     devices_reported_with_nodes,
     report_fencing_disabled,
     report_pending_fencing,
     report_unfenceable_nodes,
 )
+from hashell.status.board.migration import describe_rolling_step, find_mixed_cluster_problems
+from hashell.status.board.problem import Problem, abbreviate_names
+from hashell.status.board.storage import list_storage_problems
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.board.waits import wait_problems
 from hashell.status.ring.advice import CANNOT_JOIN

@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import dataclass, field
-from hashell.status.board.beside import daemon_state_from_ring
 from hashell.status.board.build import board_of, read_full_status
+from hashell.status.board.daemon_state import daemon_state_from_ring
 from hashell.status.board.views import Board
 from hashell.status.listing.attributes import expected_value, shown_attributes
 

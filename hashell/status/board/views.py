@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import dataclass, field
-from hashell.model.agentcodes import OcfCode, describe_exit_code
-from hashell.model.turns import RollingMarker
+from hashell.model.agent_codes import OcfCode, describe_exit_code
+from hashell.model.rolling_markers import RollingMarker
 from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
-    from hashell.client.fencereach import FencingGap
+    from hashell.client.fence_coverage import FencingGap
     from hashell.model.waits import Wait
     from hashell.stack.wire.cib.storagereport import StorageReport
     from hashell.status.board.problem import Problem

@@ -8,22 +8,22 @@ from typing import TYPE_CHECKING
 
 from hashell.client.source import LiveSource
 from hashell.lightclass import dataclass, field
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
-from hashell.status.board.advice import with_warnings
-from hashell.status.board.beside import DaemonState, query_daemon_state
 from hashell.status.board.build import board_of, build_board, read_status
-from hashell.status.board.drawn import mark_config_only
-from hashell.status.board.silence import with_hung_controller
-from hashell.status.board.starting import with_pending_starts
-from hashell.status.pace import FailureRateTracker
+from hashell.status.board.config_only import mark_config_only
+from hashell.status.board.config_warnings import with_warnings
+from hashell.status.board.daemon_state import DaemonState, query_daemon_state
+from hashell.status.board.hung_controller import with_hung_controller
+from hashell.status.board.pending_starts import with_pending_starts
+from hashell.status.failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.cluster import Cluster
-    from hashell.client.stopped import LastKnown
+    from hashell.client.saved_cib import LastKnown
     from hashell.stack.pengine.workingset import WorkingSet
     from hashell.status.board.views import Board
     from hashell.status.listing.display import Display

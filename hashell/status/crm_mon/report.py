@@ -9,7 +9,7 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.status.board.build import read_status
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of

@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import cmp_to_key
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import describe_exit_code
-from hashell.model.values import integer
+from hashell.model.agent_codes import describe_exit_code
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
 from hashell.status.listing.failures import failcount_text, format_ctime, node_histories, nodes_with_state
 from hashell.status.listing.nodelist import node_title

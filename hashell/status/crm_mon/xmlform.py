@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.agentcodes import describe_exec_status, describe_exit_code
-from hashell.model.commandcodes import ExitCode
-from hashell.model.values import integer
+from hashell.model.agent_codes import describe_exec_status, describe_exit_code
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.health import health_class
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.crm_mon.fencing import add_fencing

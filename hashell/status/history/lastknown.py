@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.client.saved_cib import LastKnown
 from hashell.client.source import LiveSource
-from hashell.client.stopped import LastKnown
-from hashell.model.commandcodes import ExitCode
-from hashell.model.dates import format_local_time
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import integer
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.dates import format_local_time
+from hashell.model.values.scalars import integer
 from hashell.status.history.records import read_input, records_in_place
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.agent_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.events import Event, EventId
 
 _IDS = r"\d+(?: \d+)*"

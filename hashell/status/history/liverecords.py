@@ -16,7 +16,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.history.cache import create_process_dir
-from hashell.status.history.gathering import FetchRequest, FetchResult, HistoryFetcher, Progress
+from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher, Progress
 from hashell.status.history.records import Records, logs_in, logs_of
 
 PERIOD = 12 * 3600.0  # default length of the history, in seconds

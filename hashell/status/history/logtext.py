@@ -13,11 +13,11 @@ from datetime import datetime, timedelta
 from functools import cached_property
 
 from hashell.lightclass import dataclass
-from hashell.model.agentcodes import OcfCode
-from hashell.model.dates import format_local_time
+from hashell.model.agent_codes import OcfCode
 from hashell.model.events import Event, EventId, decode_line
-from hashell.model.excerpts import summarize
-from hashell.model.terminaltext import strip_controls
+from hashell.model.text.excerpts import summarize
+from hashell.model.text.terminal import strip_controls
+from hashell.model.values.dates import format_local_time
 from hashell.status.history import legacy
 
 _JOURNAL = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)([.,]\d+)?(Z|[+-]\d\d:?\d\d) (\S+) +(.*)\Z", re.DOTALL)

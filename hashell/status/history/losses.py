@@ -11,7 +11,7 @@ from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
 from hashell.model.events import Event, EventId
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
-from hashell.model.durations import readable_interval
-from hashell.model.ids import base_name
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query.agents import read_agent
-from hashell.model.values import integer
+from hashell.model.values.durations import readable_interval
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
 from hashell.status.times import host_moment
 
 if TYPE_CHECKING:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.durations import history_interval
-from hashell.model.values import integer
+from hashell.model.values.durations import history_interval
+from hashell.model.values.scalars import integer
 from hashell.status.history.operations import operation_name
 
 

@@ -12,15 +12,15 @@ from lxml import etree
 
 from hashell.client.diagnostics import UnreadableFile, failed
 from hashell.lightclass import dataclass, field, replace
-from hashell.model import patterns
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import integer
-from hashell.model.xmltext import decompress_cib, parse
+from hashell.model.text.xml_format import decompress_cib, parse
+from hashell.model.values import patterns
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.status.history.archive import unpack
 from hashell.status.history.cache import ensure_cached_dir
 from hashell.status.history.collector import read_log_tail
-from hashell.status.history.gathering import log_directories
+from hashell.status.history.fetcher import log_directories
 from hashell.status.history.legacy import is_verbose
 from hashell.status.history.logtext import Clock, LogLine, merge_logs, offset_in, read_lines
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.source import FileSource, Source, embedded_dir, embedded_nodes
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.history.logtext import nearest_lines
 from hashell.status.history.records import PeInput, Records, read_input, records_in_place, stored_records

@@ -6,8 +6,8 @@ import json
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from hashell.model.dates import format_local_time
-from hashell.status.board.fenced import describe_failure
+from hashell.model.values.dates import format_local_time
+from hashell.status.board.recent_fencing import describe_failure
 from hashell.status.history.losses import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up

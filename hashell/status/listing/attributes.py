@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
-from hashell.model.scores import INFINITY
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
+from hashell.model.values.scores import INFINITY
 from hashell.status.listing.nodelist import node_title
 
 if TYPE_CHECKING:

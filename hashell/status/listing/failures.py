@@ -5,9 +5,9 @@ from __future__ import annotations
 import datetime
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import describe_exec_status, describe_exit_code
-from hashell.model.durations import readable_interval
-from hashell.model.values import clamp_epoch, integer
+from hashell.model.agent_codes import describe_exec_status, describe_exit_code
+from hashell.model.values.durations import readable_interval
+from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.resources.lookup import find_resource

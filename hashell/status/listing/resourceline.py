@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import describe_exit_code
+from hashell.model.agent_codes import describe_exit_code
 from hashell.model.query.agents import read_agent
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.kinds import Role, Variant, parse_role
 from hashell.stack.pengine.queries import current_node
 from hashell.stack.pengine.unpack.history.entry import Entry

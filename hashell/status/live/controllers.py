@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 
-from hashell.status.board.silence import ANSWER_SECONDS, with_hung_controller
+from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_controller
 from hashell.status.board.views import Board
 
 # Polling interval in seconds.

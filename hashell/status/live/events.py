@@ -6,14 +6,14 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import describe_agent_result
+from hashell.model.agent_codes import describe_agent_result
 from hashell.model.events import Event, EventId
-from hashell.model.ids import base_name
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.evidence import read_reason
 from hashell.model.operation.history import is_failure
 from hashell.model.query.agents import read_agent
-from hashell.model.values import integer
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM
 from hashell.status.board.views import Board, ResourceView, failure_text

@@ -15,8 +15,8 @@ from lxml import etree
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import clamp_epoch, integer, integer_of
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.scalars import clamp_epoch, integer, integer_of
 from hashell.status.crm_mon.fencing import fence_event
 from hashell.status.ring.view import RingView, Votes
 

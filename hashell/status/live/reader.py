@@ -14,14 +14,14 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
+from hashell.model.cib.version import CibVersion
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
-from hashell.model.version import CibVersion
-from hashell.status.board.advice import with_warnings
-from hashell.status.board.beside import daemon_state_from_ring
 from hashell.status.board.build import build_board, with_daemon_state
+from hashell.status.board.config_warnings import with_warnings
+from hashell.status.board.daemon_state import daemon_state_from_ring
+from hashell.status.board.pending_starts import with_pending_starts
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.board.starting import with_pending_starts
 from hashell.status.board.views import Board, ResourceView
 from hashell.status.ring.lease import LeaseView
 from hashell.status.ring.view import RingView

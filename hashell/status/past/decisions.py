@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterator, Sequence
 from lxml import etree
 
 from hashell.client.undo.change import Change, change_between, revert_changes
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.version import CibVersion
 from hashell.status.history.names import Names
 from hashell.status.history.records import PeInput, read_input
-from hashell.status.past.moments import Kind, TimelineEntry
+from hashell.status.past.entries import Kind, TimelineEntry
 from hashell.status.simulation.plans import Plan, plan_of
 
 # Maximum number of resources named per action.

@@ -16,11 +16,11 @@ from typing import Any, TextIO
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
-from hashell.status.past.comparing import State, compare_states, state_at
-from hashell.status.past.explaining import explain_entry
-from hashell.status.past.moments import Kind, TimelineEntry
-from hashell.status.past.reading import Past, open_past
+from hashell.model.text.xml_format import parse
+from hashell.status.past.comparison import State, compare_states, state_at
+from hashell.status.past.details import explain_entry
+from hashell.status.past.entries import Kind, TimelineEntry
+from hashell.status.past.loader import Past, open_past
 
 # Low priority, so as not to take CPU time from the cluster daemons.
 _NICE = 10

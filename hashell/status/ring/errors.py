@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from hashell.client.diagnostics import CommandFailed, NotConnected, failed
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from hashell.client.source import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.coverage.nodes import is_member
-from hashell.model.coverage.use import find_forbidding_option, find_unmanaged_setting
+from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.preconditions import find_forbidding_option, find_unmanaged_setting
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import fencing_gap_warnings
-from hashell.model.ids import base_name
-from hashell.model.threeway import are_elements_equal
-from hashell.model.values import is_true
-from hashell.status.simulation.forgiven import members, plan_after_cleanup
-from hashell.status.simulation.leaving import describe_disconnect_risk
+from hashell.client.fence_coverage import fencing_gap_warnings
+from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import is_true
+from hashell.status.simulation.affected_services import find_affected_services
+from hashell.status.simulation.cleared_failures import members, plan_after_cleanup
+from hashell.status.simulation.impact import describe_disconnect_risk
 from hashell.status.simulation.plans import Plan, plan_of, reclassify_failovers
-from hashell.status.simulation.served import find_affected_services
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

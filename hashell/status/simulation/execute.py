@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.status.simulation.record import Recorder
 

@@ -14,13 +14,13 @@ from lxml import etree
 
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.live.frames import decode_ring
 from hashell.status.ring.view import RingView
-from hashell.status.simulation.afterwards import cib_after_transition
-from hashell.status.simulation.forgiven import schedule_after_cleanup
+from hashell.status.simulation.cleared_failures import schedule_after_cleanup
 from hashell.status.simulation.plans import BLOCKED, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.record import as_if_up
+from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.simulation.sequence import sort_by_start_order
 from hashell.status.simulation.survive import Survival, rank
 from hashell.status.simulation.survivetext import table_lines

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.client.tickets import put_ticket
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.clusteroptions import option_value
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
+from hashell.model.options.cluster import option_value
 from hashell.model.query import CibQuery
-from hashell.model.values import integer, is_true
+from hashell.model.values.scalars import integer, is_true
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource

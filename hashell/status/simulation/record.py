@@ -14,11 +14,11 @@ from lxml import etree
 
 from hashell.client.connectionhosts import host_of
 from hashell.lightclass import replace
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.coverage.nodes import is_member
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import NO_UUID, AgentTraits, record
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:

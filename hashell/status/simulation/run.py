@@ -7,10 +7,10 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
-from hashell.model.commandcodes import ExitCode
-from hashell.model.dates import DateTime, from_epoch
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.values import integer_of, scan_integer
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.dates import DateTime, from_epoch
+from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, new_working_set, run
 from hashell.stack.pengine.gcpause import collector_paused
 from hashell.stack.pengine.unpack import unpack_cluster
@@ -104,7 +104,7 @@ class Simulation:
         """Return a copy of the CIB as scheduler input, prepared for leases as the DC would if `silent` is set."""
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
-            from hashell.model.coverage import SchedulerInputPreparer
+            from hashell.model.lease_policy import SchedulerInputPreparer
 
             states = [state for state in cib.iterfind("status/node_state") if state.get("uname") in silent]
             SchedulerInputPreparer().prepare(cib, {integer_of(state, "id") for state in states})

@@ -13,27 +13,27 @@ from functools import cached_property
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from hashell.client.fencereach import device_users, find_fencing_gaps
+from hashell.client.fence_coverage import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.coverage import SchedulerInputPreparer
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.changes import resource_changes
 from hashell.stack.pengine.kinds import Role, Variant
-from hashell.stack.pengine.operations.configured import configured_ops
 from hashell.stack.pengine.operations.digests import operation_digests
+from hashell.stack.pengine.operations.op_config import configured_ops
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.board.build import build_board
-from hashell.status.board.unfenced import nodes_with_failed_devices, report_failed_devices
+from hashell.status.board.fencing_problems import nodes_with_failed_devices, report_failed_devices
 from hashell.status.simulation.record import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.state import Resource
     from hashell.stack.pengine.workingset import WorkingSet
     from hashell.status.board.views import Board

@@ -7,7 +7,7 @@ import copy
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 
 Element = etree._Element
 

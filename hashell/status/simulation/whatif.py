@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import Refused
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.run import Request, Simulation

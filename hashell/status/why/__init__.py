@@ -14,8 +14,8 @@ from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.operation.history import is_failure
 from hashell.model.waits import Wait
-from hashell.status.board.beside import DaemonState
 from hashell.status.board.build import build_board
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.why.answer import INCIDENT, Explanation
 from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.explain import explain_resource
@@ -25,7 +25,7 @@ from hashell.status.why.takeover import takeover_answers
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
     from hashell.status.ring.lease import LeaseView
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from hashell.lightclass import dataclass, field
-from hashell.model.advice import translate_commands
+from hashell.model.remedies import translate_commands
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Kind
 

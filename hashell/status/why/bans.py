@@ -7,15 +7,14 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencedevices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
-from hashell.model.coverage.goingdown import stopping_resource_of_ban
-from hashell.model.scores import score_text
+from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
+from hashell.model.values.scores import score_text
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Entry, Kind
 from hashell.stack.pengine.nodes import utilization_value
 from hashell.status.nodehealth import describe_health, worst_health
 from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause, shortest_first
-from hashell.status.why.case import is_ban
-from hashell.status.why.companions import (
+from hashell.status.why.colocations import (
     ColocationPartner,
     assigned_node_names,
     constraint_remedy,
@@ -24,10 +23,11 @@ from hashell.status.why.companions import (
 )
 from hashell.status.why.failures import failure_causes
 from hashell.status.why.nodes import node_causes
+from hashell.status.why.scheduled_cib import is_ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.case import Case
+    from hashell.status.why.scheduled_cib import Case
 
 MAX_CAUSE_DEPTH = 6  # maximum length of the colocation chains that are followed
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.ids import base_name
+from hashell.model.values.ids import base_name
 from hashell.model.waits import Wait, WaitReason
 from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
 from hashell.status.why.answer import Answer, Cause, Explanation

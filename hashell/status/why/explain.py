@@ -9,26 +9,26 @@ from hashell.lightclass import replace
 from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.queries import current_node
+from hashell.status.board.acl_filter import is_partial
 from hashell.status.board.build import build_board
-from hashell.status.board.partial import is_partial
 from hashell.status.listing.resourceline import is_lost
+from hashell.status.why.action_dependencies import blocked_start_causes, pending_inputs, restart_causes
 from hashell.status.why.answer import Answer, Cause, Explanation, is_soft_cause, shortest_first
 from hashell.status.why.bans import ban_causes, clone_max_cause, location_name
-from hashell.status.why.case import Case
-from hashell.status.why.companions import assigned_node_names
+from hashell.status.why.colocations import assigned_node_names
 from hashell.status.why.failures import describe_last, repeated_failures
 from hashell.status.why.instances import condense_clone_answers
-from hashell.status.why.placing import candidates, here_causes, leave_causes, not_there_causes
+from hashell.status.why.pending_operations import MIGRATING, describe_pending_operation, describe_pending_probes
+from hashell.status.why.placement import candidates, here_causes, leave_causes, not_there_causes
 from hashell.status.why.roles import role_answer
 from hashell.status.why.rules import is_rule_expired
+from hashell.status.why.scheduled_cib import Case
 from hashell.status.why.stopped import stopped_causes, unmanaged_causes
-from hashell.status.why.underway import MIGRATING, describe_pending_operation, describe_pending_probes
-from hashell.status.why.waiting import blocked_start_causes, pending_inputs, restart_causes
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.state import Node, Resource
 
 

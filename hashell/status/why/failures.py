@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.grammar.agents import package_of
-from hashell.model.agentcodes import describe_agent_result
+from hashell.model.agent_codes import describe_agent_result
 from hashell.model.operation.evidence import read_reason
 from hashell.model.query.agents import read_agent
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Entry, Kind
 from hashell.stack.pengine.unpack.history.failcounts import failcount
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.case import Case
+    from hashell.status.why.scheduled_cib import Case
 
 _TIMEOUT, _NO_AGENT = "2", "7"  # op-status values
 

@@ -6,15 +6,15 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.dates import format_local_time
 from hashell.model.events import Event
-from hashell.model.excerpts import find_further_lines
-from hashell.model.ids import base_name
-from hashell.status.board.fenced import describe_failure, find_causes
+from hashell.model.text.excerpts import find_further_lines
+from hashell.model.values.dates import format_local_time
+from hashell.model.values.ids import base_name
+from hashell.status.board.recent_fencing import describe_failure, find_causes
 from hashell.status.board.views import Board, FailureView, failure_text
-from hashell.status.simulation.forgiven import members
+from hashell.status.simulation.cleared_failures import members
 from hashell.status.why.answer import INCIDENT, Answer, Cause, Explanation, walk
-from hashell.status.why.fenced import headline
+from hashell.status.why.fencing import headline
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 from hashell.lightclass import replace
-from hashell.model.nodenames import natural_sort_key
+from hashell.model.text.node_names import natural_sort_key
 from hashell.status.why.answer import Answer, Cause
 
 # The number of nodes above which answers are merged, and the maximum number of nodes named.

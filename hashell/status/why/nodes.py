@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import find_fencing_gaps_at
+from hashell.client.fence_coverage import find_fencing_gaps_at
 from hashell.model.operation.unfinished import find_stops_delaying_join
 from hashell.status.board.notices import describe_pending_node
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node
-    from hashell.status.why.case import Case
+    from hashell.status.why.scheduled_cib import Case
 
 
 def node_causes(case: Case, node: Node) -> list[Cause]:

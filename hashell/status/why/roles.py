@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.scores import clip, score_text
+from hashell.model.values.scores import clip, score_text
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.kinds import Role, parse_role
 from hashell.stack.pengine.ledger import Kind
+from hashell.status.why.action_dependencies import unrunnable_causes
 from hashell.status.why.answer import Answer, Cause
 from hashell.status.why.bans import location_name, pending_stop_cause, ticket_cause
-from hashell.status.why.companions import assigned_node_names
+from hashell.status.why.colocations import assigned_node_names
 from hashell.status.why.failures import name_of
-from hashell.status.why.waiting import unrunnable_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.case import Case
+    from hashell.status.why.scheduled_cib import Case
 
 
 def role_answer(case: Case, rsc: Resource) -> Answer | None:

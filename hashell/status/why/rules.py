@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.dates import parse_date
+from hashell.model.values.dates import parse_date
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.dates import DateTime
+    from hashell.model.values.dates import DateTime
 
 
 def is_rule_expired(rule: _Element, now: DateTime) -> bool:

@@ -5,18 +5,18 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.kinds import MultiplyActive, Role, Variant, parse_role
 from hashell.stack.pengine.ledger import Kind
+from hashell.status.why.action_dependencies import blocked_start_causes, multiple_active_cause
 from hashell.status.why.answer import Cause, shortest_first, walk
 from hashell.status.why.bans import MAX_CAUSE_DEPTH, ban_causes, ticket_cause
 from hashell.status.why.failures import failure_causes, name_of
 from hashell.status.why.nodes import maintenance
-from hashell.status.why.waiting import blocked_start_causes, multiple_active_cause
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.status.why.case import Case
+    from hashell.status.why.scheduled_cib import Case
 
 
 def target_cause(case: Case, rsc: Resource) -> Cause | None:

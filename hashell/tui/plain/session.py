@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.authoring.draft.log import ROLLBACK, redact_command
+from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.login import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
@@ -19,12 +19,15 @@ from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
 from hashell.status.simulation.whatif import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.story import DetailReport, build_node_details, build_resource_details
-from hashell.tui.action import Action, check_possible, shell_command_for
-from hashell.tui.consequences import PlannedChange, planned_action, planned_command, planned_undo, preview_change
-from hashell.tui.feed import Feed
-from hashell.tui.finding.shellwords import CommandCompletions
-from hashell.tui.plain.saying import (
+from hashell.status.why.details import DetailReport, build_node_details, build_resource_details
+from hashell.tui.changes.action import Action, check_possible, shell_command_for
+from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
+from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
+from hashell.tui.changes.shell_command import classify_command
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.endpoints import EndpointSelector
+from hashell.tui.plain.commands import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
+from hashell.tui.plain.formatting import (
     changed_lines,
     event_line,
     name_of,
@@ -34,17 +37,14 @@ from hashell.tui.plain.saying import (
     summary,
     tab_lines,
 )
-from hashell.tui.plain.words import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
-from hashell.tui.questions import change_label, command_warning, describe_rollback, prompt_for
-from hashell.tui.shellcommand import classify_command
-from hashell.tui.sources import MonitorTarget
-from hashell.tui.view import ClusterView
-from hashell.tui.wayback import PendingRollback
-from hashell.tui.ways import EndpointSelector
+from hashell.tui.screens.commit_confirm import PendingRollback
+from hashell.tui.search.completion import CommandCompletions
+from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.targets import MonitorTarget
 
 if TYPE_CHECKING:
-    from hashell.tui.operator import ChangeExecutor
-    from hashell.tui.settling import ProgressCallback
+    from hashell.tui.changes.executor import ChangeExecutor
+    from hashell.tui.changes.progress import ProgressCallback
 
 Say = Callable[[str], None]
 _YES = ("yes", "y")

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.authoring.draft.command_log import redact_command
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.kept import DraftStore
-from hashell.authoring.draft.log import redact_command
+from hashell.authoring.draft.storage import DraftStore
 from hashell.client.connection import Connection
 from hashell.client.source import FileSource
 from hashell.client.undo.change import revert_changes

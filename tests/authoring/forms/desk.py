@@ -6,9 +6,9 @@ from lxml import etree
 
 from hashell.authoring.agents import build_agent_info
 from hashell.grammar.agents import AgentInfo, NoAgents
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.parse.parser import CrmParser
 from hashell.ra.catalogue import known_metadata, providers_of
 from tests.hashellcommand import CIB
 

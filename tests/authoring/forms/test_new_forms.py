@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.draft.replacing import put_statements
-from hashell.authoring.forms.opening import form_of, new_form
+from hashell.authoring.draft.replacement import put_statements
+from hashell.authoring.forms.factory import form_of, new_form
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from tests.authoring.forms.desk import DESK, PARSER, configured

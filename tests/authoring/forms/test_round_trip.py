@@ -8,9 +8,9 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.authoring.draft.replacing import put_statements
+from hashell.authoring.draft.replacement import put_statements
 from hashell.authoring.examples import EXAMPLES
-from hashell.authoring.forms.opening import form_of
+from hashell.authoring.forms.factory import form_of
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of

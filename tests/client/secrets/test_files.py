@@ -8,7 +8,7 @@ import pytest
 
 from hashell.client.hosts import Host
 from hashell.client.secrets.files import Copy, read_copies, write_copies
-from hashell.model.cibsecrets import Secret
+from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 

@@ -14,7 +14,7 @@ from hashell.deploy.migration.releases import Release, query_releases, version_s
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
-from hashell.shell.commands import upgrading
+from hashell.shell.commands.cluster import upgrade
 from hashell.shell.session import Session
 from tests.hashellcommand import parse_words
 
@@ -58,15 +58,15 @@ def test_the_others_get_the_release_of_this_machine(monkeypatch: pytest.MonkeyPa
     """Each may have a copy of the repository, in which apt finds nothing new."""
     hosts = [Machine("node1", has=[VERSION]), Machine("node2", has=["0.9"]), Machine("node3", has=["0.9"])]
     monkeypatch.setattr(releases, "_is_behind", lambda host: False)
-    monkeypatch.setattr(upgrading, "all_hosts", lambda environ: hosts)
-    monkeypatch.setattr(upgrading, "member_hosts", lambda session: hosts)
+    monkeypatch.setattr(upgrade, "all_hosts", lambda environ: hosts)
+    monkeypatch.setattr(upgrade, "member_hosts", lambda session: hosts)
     monkeypatch.setattr(packages, "upgrade_packages", lambda tell, host: host.has.append(VERSION))
     session = Session()
     session.options.yes = True
-    upgrading.upgrade(session, parse_words("cluster upgrade", ["--install", "node2"]))
+    upgrade.upgrade(session, parse_words("cluster upgrade", ["--install", "node2"]))
     assert [host.has[-1] for host in hosts] == [VERSION, VERSION, "0.9"]
-    upgrading.upgrade(session, parse_words("cluster upgrade", ["--install"]))
+    upgrade.upgrade(session, parse_words("cluster upgrade", ["--install"]))
     assert [len(host.has) for host in hosts] == [1, 2, 2]
     hosts[2].has.append("99.1")
     with pytest.raises(HashellError, match="node3 has hashell 99.1"):
-        upgrading.upgrade(session, parse_words("cluster upgrade", ["--install"]))
+        upgrade.upgrade(session, parse_words("cluster upgrade", ["--install"]))

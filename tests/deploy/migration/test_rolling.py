@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from hashell.deploy.migration import marks, order, rolling
-from hashell.deploy.migration.exchange import SwitchStack
-from hashell.deploy.migration.order import RollingJob
+from hashell.deploy.migration import cib_markers, rolling, saved_job
 from hashell.deploy.migration.restart import Restart
+from hashell.deploy.migration.saved_job import RollingJob
 from hashell.deploy.migration.stacks import STACKS
+from hashell.deploy.migration.switch_stack import SwitchStack
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.turns import INSTALL, RollingMarker
+from hashell.model.rolling_markers import INSTALL, RollingMarker
 from tests.deploy.migration.world import NAMES, Watcher, World, machines
 
 
@@ -30,9 +30,9 @@ def call(world: World, folder: Path, to: str, *, standby: bool = True) -> list[s
     """`cluster migrate --to`, as somebody types it again and again; what it told."""
     told: list[Diagnostic] = []
     hosts, work = machines(world, folder), SwitchStack(STACKS[to])
-    begun = order.read(hosts[0].settings)
+    begun = saved_job.read(hosts[0].settings)
     ordered = replace(begun or RollingJob(to, NAMES, standby, ["web"]), work=to)
-    order.write(hosts[0].settings, ordered)
+    saved_job.write(hosts[0].settings, ordered)
     if rolling.is_interrupted(Watcher(world), ordered):
         rolling.finish_interrupted(told.append, Watcher(world), hosts, ordered, work)
     rolling.change_remaining_nodes(told.append, Watcher(world), hosts, replace(ordered, turn=""), work)
@@ -45,7 +45,7 @@ def is_finished(world: World, folder: Path, to: str) -> bool:
         all(world.active[name] == units == world.at_boot[name] for name in NAMES)
         and not any(map(world.standby, NAMES))
         and not world.maintenance
-        and order.read(machines(world, folder)[0].settings) is None
+        and saved_job.read(machines(world, folder)[0].settings) is None
     )
 
 
@@ -77,7 +77,7 @@ def test_a_machine_that_loses_its_power_in_its_turn_is_finished_later(tmp_path: 
 
 def test_what_was_left_in_standby_ends_also_where_services_are_left_alone(tmp_path: Path) -> None:
     world = World()
-    marks.set_standby(world.cib, RollingMarker("node2", "hashell", "node3"))
+    cib_markers.set_standby(world.cib, RollingMarker("node2", "hashell", "node3"))
     call(world, tmp_path, "hashell", standby=False)
     assert is_finished(world, tmp_path, "hashell")
 
@@ -85,8 +85,8 @@ def test_what_was_left_in_standby_ends_also_where_services_are_left_alone(tmp_pa
 def test_a_node_that_is_as_it_shall_be_keeps_its_services(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever broke off its turn, and has it taken back, wants nothing to move."""
     world, left = World(), list[str]()
-    order.write(machines(world, tmp_path)[0].settings, RollingJob("pacemaker", NAMES, turn="node1"))
-    monkeypatch.setattr(marks, "set_standby", lambda _, turn: left.append(turn.node))
+    saved_job.write(machines(world, tmp_path)[0].settings, RollingJob("pacemaker", NAMES, turn="node1"))
+    monkeypatch.setattr(cib_markers, "set_standby", lambda _, turn: left.append(turn.node))
     call(world, tmp_path, "pacemaker")
     assert not left and is_finished(world, tmp_path, "pacemaker")
 
@@ -108,9 +108,13 @@ def test_a_restart_is_for_nodes_of_the_former_release(tmp_path: Path, standby: b
 
 def test_only_one_works_on_an_order(tmp_path: Path) -> None:
     settings = machines(World(), tmp_path)[0].settings
-    with order.lock_job(settings), pytest.raises(HashellError, match="being changed already"), order.lock_job(settings):
+    with (
+        saved_job.lock_job(settings),
+        pytest.raises(HashellError, match="being changed already"),
+        saved_job.lock_job(settings),
+    ):
         pass
-    with order.lock_job(settings):
+    with saved_job.lock_job(settings):
         pass
 
 
@@ -125,7 +129,7 @@ def test_a_node_that_does_not_start_comes_back_as_it_was(tmp_path: Path) -> None
 
 def test_a_node_that_an_administrator_has_put_in_standby_stays_so(tmp_path: Path) -> None:
     world = World()
-    marks.set_option(world.cib, "maintenance-mode", "true")
-    marks.set_node_attribute(world.cib, "node2", "standby", "on")
+    cib_markers.set_option(world.cib, "maintenance-mode", "true")
+    cib_markers.set_node_attribute(world.cib, "node2", "standby", "on")
     call(world, tmp_path, "hashell")
     assert [world.standby(name) for name in NAMES] == [False, True, False] and world.maintenance

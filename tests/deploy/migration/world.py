@@ -15,8 +15,8 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy.migration.stacks import HASHELL, PACEMAKER
 from hashell.grammar.cib import Cib
-from hashell.model.commandcodes import ExitCode
-from hashell.model.xmltext import parse
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings
 
 T = TypeVar("T")

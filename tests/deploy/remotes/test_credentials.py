@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.hosts import Host
 from hashell.deploy.remotes.credentials import DEFAULT_KEY, read_credentials
-from hashell.deploy.remotes.machine import RemoteHost
+from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.deploy.remotes.settings import Settings
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -13,7 +13,7 @@ from hashell.deploy.ring.check import addresses_in, check_machines, conf_warning
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
 TRIE = """Main:

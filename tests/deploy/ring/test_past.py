@@ -13,16 +13,16 @@ from typing import cast
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy import geo, joining, removing
+from hashell.deploy import cluster_join, cluster_remove, geo
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan
 from hashell.deploy.ring import conffile, quorumdevice
-from hashell.deploy.running import LocalCluster
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands import hostfiles, sbd
+from hashell.shell.commands.cluster import hostfiles, sbd
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
 
 RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
@@ -51,7 +51,7 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
 
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(conffile, "check_machines", quiet)
-    for module in (joining, removing):
+    for module in (cluster_join, cluster_remove):
         monkeypatch.setattr(module, "locked", lambda *_: nullcontext())
     return files
 
@@ -63,7 +63,7 @@ WAYS: dict[str, Callable[[], Plan]] = {
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
     "device": lambda: quorumdevice.plan(HOSTS, quiet),
-    "remove": lambda: removing.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
+    "remove": lambda: cluster_remove.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
     "geo": lambda: geo.plan_site(
         RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"
     ),
@@ -93,11 +93,13 @@ def test_nobody_joins_through_a_machine_that_was_removed(
     files: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     files.update(node2=conf(2, 3), node3=conf(2, 3))
-    monkeypatch.setattr(joining, "local_hostname", lambda: "node4")
-    monkeypatch.setattr(joining, "execute_plan", quiet)
-    found = joining.JoinTarget(Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None)
+    monkeypatch.setattr(cluster_join, "local_hostname", lambda: "node4")
+    monkeypatch.setattr(cluster_join, "execute_plan", quiet)
+    found = cluster_join.JoinTarget(
+        Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None
+    )
     with pytest.raises(HashellError, match="without node1"):
-        joining.join(quiet, RUNNING, Options(force=True), found)
+        cluster_join.join(quiet, RUNNING, Options(force=True), found)
 
 
 def test_a_machine_that_was_removed_does_not_take_sbd_from_the_others(
@@ -127,8 +129,8 @@ def test_a_removal_does_not_end_the_cluster_that_a_machine_is_in_by_now(
 ) -> None:
     files["node3"] = theirs
     lines: list[str] = []
-    monkeypatch.setattr(removing, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
-    removing.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
+    monkeypatch.setattr(cluster_remove, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
+    cluster_remove.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
     assert "  have the cluster forget node3" in lines
     assert ("  stop the cluster on node3" in lines) == stopped
     assert ("  delete the files of the cluster on node3" in lines) == stopped

@@ -10,14 +10,14 @@ from typing import cast
 import pytest
 
 from hashell.client.hosts import Host
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.plan import execute_plan
-from hashell.deploy.running import LocalCluster
-from hashell.deploy.sbd import applying, fencing, machine, setup
+from hashell.deploy.sbd import fencing, host_operations, rollout, setup
 from hashell.deploy.sbd.settings import Timeouts
 from hashell.deploy.sbd.setup import Setup
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.sbd import confirm_overwrite
+from hashell.shell.commands.cluster.sbd import confirm_overwrite
 from hashell.shell.session import Session
 from tests.deploy.sbd.test_settings import DUMP
 
@@ -112,15 +112,15 @@ def test_one_disk_under_two_names() -> None:
 )
 def test_missing_packages_are_named(missing: str, message: str) -> None:
     with pytest.raises(HashellError, match=message):
-        machine.check_programs(machines(EMPTY, missing=missing))
+        host_operations.check_programs(machines(EMPTY, missing=missing))
 
 
 def test_a_machine_without_a_watchdog() -> None:
     with pytest.raises(HashellError, match="node1: there is no watchdog /dev/watchdog .*modprobe softdog"):
-        machine.check_watchdog(machines(EMPTY, missing="watchdog")[0], "/dev/watchdog", "")
+        host_operations.check_watchdog(machines(EMPTY, missing="watchdog")[0], "/dev/watchdog", "")
     with pytest.raises(HashellError, match="hangs is not reset"):
-        machine.check_watchdog(machines(EMPTY)[0], "/dev/null", "")
-    assert machine.check_watchdog(machines(EMPTY)[0], "/dev/watchdog", "") == ""
+        host_operations.check_watchdog(machines(EMPTY)[0], "/dev/null", "")
+    assert host_operations.check_watchdog(machines(EMPTY)[0], "/dev/watchdog", "") == ""
 
 
 def test_looking_changes_nothing() -> None:
@@ -143,12 +143,12 @@ def test_nobody_is_taken_for_fenced_where_sbd_did_not_come_back(
     monkeypatch.setattr(fencing, "devices_without_target_role", lambda _running: ["stonith-sbd"])
     monkeypatch.setattr(fencing, "hold", lambda *_: None)
     monkeypatch.setattr(fencing, "release", lambda _running, held: done.append(held))
-    monkeypatch.setattr(applying, "_restart_sbd", fail)
-    monkeypatch.setattr(applying, "_roll_back", lambda *_: lame)
-    monkeypatch.setattr(applying, "_fence_race_delay", lambda _hosts: 0)
-    monkeypatch.setattr(applying, "ring_seconds", lambda _host: 7)
+    monkeypatch.setattr(rollout, "_restart_sbd", fail)
+    monkeypatch.setattr(rollout, "_roll_back", lambda *_: lame)
+    monkeypatch.setattr(rollout, "_fence_race_delay", lambda _hosts: 0)
+    monkeypatch.setattr(rollout, "ring_seconds", lambda _host: 7)
     told: list[object] = []
     with pytest.raises(HashellError):
         setup_ = Setup("SBD_DEVICE=/dev/sdb\n", Timeouts())
-        execute_plan(applying.plan(cast(LocalCluster, None), machines(EMPTY, EMPTY), setup_), told.append)
+        execute_plan(rollout.plan(cast(LocalCluster, None), machines(EMPTY, EMPTY), setup_), told.append)
     assert done == released and len(told) == len(lame)

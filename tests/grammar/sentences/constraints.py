@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
-from hashell.model.document import empty_cib
-from hashell.model.xmltext import parse
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.model.cib.document import empty_cib
+from hashell.model.text.xml_format import parse
 from tests.conformance import crm_vectors
 from tests.conformance.scheduler_runner import cases_dir
 

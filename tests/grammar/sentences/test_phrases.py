@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.sentences.phrases import sentence
 
 CASES = [

@@ -11,10 +11,10 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.lines import logical_lines
-from hashell.grammar.render_parts import Style
+from hashell.grammar.render.clauses import Style
+from hashell.grammar.sentences.constraint_fields import read_constraint_fields
 from hashell.grammar.sentences.phrases import sentence
-from hashell.grammar.sentences.reading import read_constraint_fields
-from hashell.grammar.sentences.writing import render_constraint
+from hashell.grammar.sentences.statements import render_constraint
 from hashell.grammar.tree import CONSTRAINTS
 from tests.grammar.sentences.constraints import of_the_scheduler, recorded
 

@@ -19,9 +19,9 @@ from typing import TypeVar
 
 from lxml import etree
 
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.parser import CrmParser
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.parse.parser import CrmParser
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOME, NET, Host, wait_for
 

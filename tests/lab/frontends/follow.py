@@ -7,8 +7,8 @@ import json
 
 from hashell.client.source import find_source
 from hashell.status.board.snapshot import Snapshot
-from hashell.tui.feed import Feed
-from hashell.tui.sources import target_for_source
+from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.targets import target_for_source
 
 
 def _shot(shot: Snapshot) -> None:

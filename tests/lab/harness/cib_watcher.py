@@ -14,8 +14,8 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.document import CallOption
-from hashell.model.version import CibVersion
+from hashell.model.cib.document import CallOption
+from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.clients import CorosyncError, QuorumClient

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.digest import digest_v2
+from hashell.model.cib.digest import digest_v2
 from tests.lab.harness import bookworm, oracle, peerlab
 from tests.lab.harness.fencing import is_on
 from tests.lab.harness.oracle import DIARIES, Oracle

@@ -14,7 +14,7 @@ from threading import Event, Thread
 import pytest
 
 from hashell.grammar.cib import Cib
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from tests.lab.harness.fencing import is_on, mon
 from tests.lab.harness.migrated import MigratedLab
 from tests.lab.harness.peerlab import PEERLAB, Host, LabError, wait_for

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.version import CibVersion
+from hashell.model.cib.version import CibVersion
+from hashell.model.exit_codes import ExitCode
 from tests.compat.test_release import RELEASE
 from tests.lab.harness import peerlab
 from tests.lab.harness.mixture import NEW, OURS, Mixture, ask

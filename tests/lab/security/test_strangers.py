@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.ipc.services import SERVICES
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import PEERLAB, Host, wait_for

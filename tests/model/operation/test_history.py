@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import AgentTraits, is_failure, node_history, record, was_active

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.dates import from_epoch
 from hashell.model.operation.timeouts import Timeouts
+from hashell.model.values.dates import from_epoch
 from tests.simulation.policy import decide
 
 CIB = """<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1" admin_epoch="0" epoch="1" num_updates="0">

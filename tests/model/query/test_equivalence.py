@@ -12,13 +12,13 @@ from lxml import etree
 from hashell.client.fencedevices import fencing_of_nodes
 from hashell.deploy.remotes.fencing import check_coverage
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodetraces import find_exclusive_references
-from hashell.model.coverage.rule import coverage_of
-from hashell.model.coverage.sequence import Sequences
-from hashell.model.coverage.takeover import find_early_failover_candidates
+from hashell.grammar.edit.node_references import find_exclusive_references
+from hashell.model.lease_policy.eligibility import coverage_of
+from hashell.model.lease_policy.start_order import Sequences
+from hashell.model.lease_policy.takeover import find_early_failover_candidates
 from hashell.shell.session import Session
+from hashell.status.simulation.hypothetical_cluster import as_if_started
 from hashell.status.simulation.plans import plan_of
-from hashell.status.simulation.started import as_if_started
 from hashell.status.takeover import takeovers
 from tests.hashellcommand import Hashell
 from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates

@@ -9,11 +9,11 @@ import random
 import pytest
 from lxml import etree
 
-from hashell.model.clusteroptions import option_value
-from hashell.model.dates import from_epoch
+from hashell.model.options.cluster import option_value
 from hashell.model.query import CibQuery
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
-from hashell.stack.pengine.operations.configured import configured_ops, find_op, op_meta
+from hashell.stack.pengine.operations.op_config import configured_ops, find_op, op_meta
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.unpack import unpack_cluster
 

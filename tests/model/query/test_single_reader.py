@@ -1,4 +1,4 @@
-"""No module outside the scheduler repeats what `hashell.model.query` and `hashell.model.values` decide."""
+"""No module outside the scheduler repeats what `hashell.model.query` and `hashell.model.values.scalars` decide."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import hashell
 
 ROOT = Path(hashell.__file__).parent
 #: The scheduler and its rule evaluation, the schema, and the layer itself.
-EXEMPT = ("stack/pengine/", "model/rules.py", "model/schema/", "model/query/")
+EXEMPT = ("stack/pengine/", "model/values/rules.py", "model/schema/", "model/query/")
 #: "stonith" is also the name of the fencing action in transition graphs.
 CLASS_TEST = re.compile(
     r"""(?<!task)(?<!"operation"\)) [=!]= ["']stonith["']"""
@@ -60,4 +60,4 @@ def test_agents_are_read_through_the_query_layer() -> None:
 def test_there_is_one_list_of_true_values() -> None:
     # These follow the parsers of the IPaddr2 agent and of sbd, not the CIB's.
     external = ("ra/address/", "stack/watchdog/sbdoptions.py")
-    assert find_lines(TRUE_VALUES, ("model/values.py", *external)) == [], "use is_true or boolean"
+    assert find_lines(TRUE_VALUES, ("model/values/scalars.py", *external)) == [], "use is_true or boolean"

@@ -9,10 +9,10 @@ from copy import deepcopy
 import pytest
 from lxml import etree
 
-from hashell.model.document import CallOption, Rc, empty_cib, expand_score, find_section, rc_text
+from hashell.model.cib.document import CallOption, Rc, empty_cib, expand_score, find_section, rc_text
+from hashell.model.cib.version import CibVersion, compare_feature_sets, feature_set_compatible
 from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext, perform, perform_query
-from hashell.model.version import CibVersion, compare_feature_sets, feature_set_compatible
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from tests.model.peertools import missing_tools, run_tool
 
 BASE = (

@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.document import CallOption, copy_tree
+from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.request.status import perform_in_status
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 
 AROUND = RequestContext(now_text="now")
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.ids import is_id, sanitize_id, sanitize_nvpair_id
 from hashell.model.schema import find_cib_problems, is_valid, schema_names, schema_rank, upgrade_target
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.ids import is_id, sanitize_id, sanitize_nvpair_id
 from tests.conformance.scheduler_runner import cases_dir
 
 CASES = cases_dir() / "xml"

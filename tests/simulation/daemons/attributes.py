@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.document import CallOption, Rc
-from hashell.model.values import integer_of
-from hashell.stack.attrd import resuming
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.values.scalars import integer_of
+from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
@@ -23,7 +23,7 @@ class AttributeManager(Process):
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
         self._resumes = node.supervisor.resumes(self.name)
-        self._tries = resuming.TRIES
+        self._tries = restart_recovery.TRIES
         self._cib: Connection | None = None
         self._asked: dict[int, None] = {}
 
@@ -50,12 +50,12 @@ class AttributeManager(Process):
 
     def _ask_for_former_life(self, cib: Connection) -> None:
         op = "cib_query" if self._resumes else "cib_delete"
-        path = resuming.values_path(self.node.name)
+        path = restart_recovery.values_path(self.node.name)
         cib.send(messages.command(op, section=path, options=CallOption.XPATH, call_id=_FORMER_LIFE))
 
     def _begin(self, found: etree._Element | None) -> None:
         if self._resumes and found is not None:
-            resuming.recover_values(self.core.table, self.core.node, self.core.node_id, found)
+            restart_recovery.recover_values(self.core.table, self.core.node, self.core.node_id, found)
         self.link.join()
         self.ready = True
         self.perform(self.core.start(self.now()))
@@ -101,6 +101,6 @@ class AttributeManager(Process):
         elif call == _FORMER_LIFE:
             self._tries -= 1
             if rc and self._resumes and self._tries and (cib := self._cib) is not None:
-                self.world.at(resuming.PAUSE, lambda: self.take(lambda: self._ask_for_former_life(cib)))
+                self.world.at(restart_recovery.PAUSE, lambda: self.take(lambda: self._ask_for_former_life(cib)))
             else:
                 self._begin(output if rc == 0 else None)

@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from lxml import etree
 
-from hashell.model.document import copy_tree, empty_cib
-from hashell.model.version import CibVersion
+from hashell.model.cib.document import copy_tree, empty_cib
+from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.core import CibCore
+from hashell.stack.cib.disk_writer import RETRY_SECONDS
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.cib.savequeue import RETRY_SECONDS
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.effects import Effect

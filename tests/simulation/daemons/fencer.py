@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agentmeta import parse_metadata
-from hashell.model.commandcodes import ExitCode
+from hashell.model.agent_metadata import parse_metadata
+from hashell.model.exit_codes import ExitCode
 from hashell.model.timing import RingTiming
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
-from hashell.stack.stonithd import marks
-from hashell.stack.stonithd.cibdevices import concerns_fencing
+from hashell.stack.stonithd import process_identity
+from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.moment import InputContext
-from hashell.stack.stonithd.selffencing import AGENT, SaveWatchdogTimeouts
+from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.self_fencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.peers.cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
@@ -35,7 +35,7 @@ class FencerProcess(Process):
 
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
-        self._process = marks.Process(str(self.number), node.supervisor.children[self.name].ended)
+        self._process = process_identity.Process(str(self.number), node.supervisor.children[self.name].ended)
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)

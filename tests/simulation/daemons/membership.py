@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
+from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.core import Lease
-from hashell.stack.lease.muteness import BlockedAddresses
-from hashell.stack.membership.terms.core import KEYS, RingLease
+from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
 

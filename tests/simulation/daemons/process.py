@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from lxml import etree
 
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
 from hashell.stack.effects import (
     AckClient,
     CancelTimer,

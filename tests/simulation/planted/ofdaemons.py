@@ -188,7 +188,7 @@ FAULTS = (
     # The fencer
     Fault(
         "failed-fencing-is-good",
-        f"{_FENCER}.owner",
+        f"{_FENCER}.coordinator",
         "handle_action_result",
         "if outcome.ok:",
         "if True:",
@@ -204,7 +204,7 @@ FAULTS = (
     ),
     Fault(
         "fencing-repeated",
-        f"{_FENCER}.needless",
+        f"{_FENCER}.redundant_requests",
         "RedundancyTracker.outcome",
         "return ALREADY_FENCED if in_time",
         "return None if in_time",
@@ -212,7 +212,7 @@ FAULTS = (
     ),
     Fault(
         "fenced-though-back",
-        f"{_FENCER}.needless",
+        f"{_FENCER}.redundant_requests",
         "RedundancyTracker.outcome",
         "return TARGET_REJOINED",
         "return None",
@@ -228,7 +228,7 @@ FAULTS = (
     ),
     Fault(
         "lost-fencer-awaited",
-        f"{_FENCER}.owner",
+        f"{_FENCER}.coordinator",
         "peer_lost",
         "if host == drive.peer and not drive.resetting:",
         "if False:",
@@ -236,7 +236,7 @@ FAULTS = (
     ),
     Fault(
         "late-loss-is-fenced",
-        f"{_FENCER}.owner",
+        f"{_FENCER}.coordinator",
         "covers_current_loss",
         "and drive.life == ring.life(drive.op)",
         "",

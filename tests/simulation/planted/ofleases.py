@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.simulation.planted.fault import Fault
 
-_CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.terms.core", "stack.membership.core"
+_CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.lease_terms.core", "stack.membership.core"
 _ORDERS = "stack.crmd.failover.runner"
 
 FAULTS = (
@@ -61,7 +61,7 @@ FAULTS = (
     ),
     Fault(
         "unknown-node-is-silent",
-        "model.coverage.question",
+        "model.lease_policy.scheduler_input",
         "SchedulerInputPreparer.ease",
         "or not doubtful <= {str(node) for node in silent}",
         "",
@@ -121,7 +121,7 @@ FAULTS = (
     Fault("old-terms-count", _TERMS, "RingLease._deliver", "or terms.ring != totem.ring_id", ""),
     Fault(
         "everything-counts-as-covered",
-        "model.coverage.question",
+        "model.lease_policy.scheduler_input",
         "SchedulerInputPreparer.ease",
         "in _find_resources(cib, self._eased)",
         'in cib.iterfind("configuration/resources/*")',
@@ -129,7 +129,7 @@ FAULTS = (
     ),
     Fault(
         "new-dc-stops-the-heir",
-        "model.coverage.question",
+        "model.lease_policy.scheduler_input",
         "SchedulerInputPreparer.taken_over",
         "if all(map(is_member, states)) and not back:",
         "if True:",

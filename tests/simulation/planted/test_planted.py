@@ -23,9 +23,9 @@ def test_a_fault_fits_and_can_be_compiled(name: str) -> None:
 
 def test_a_fault_that_does_not_fit_is_told() -> None:
     with pytest.raises(ValueError, match="lost: take_over has the text 0 times"):
-        Fault("lost", "stack.attrd.resuming", "recover_values", "no such text", "").source()
+        Fault("lost", "stack.attrd.restart_recovery", "recover_values", "no such text", "").source()
     with pytest.raises(ValueError, match="has no nowhere"):
-        Fault("lost", "stack.attrd.resuming", "nowhere", "x", "").source()
+        Fault("lost", "stack.attrd.restart_recovery", "nowhere", "x", "").source()
 
 
 def test_a_fault_is_found_and_stays_in_its_copy() -> None:

@@ -6,11 +6,11 @@ from collections import deque
 
 from lxml import etree
 
-from hashell.model.document import CallOption, empty_cib
+from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.request.edit import query
-from hashell.model.xmltext import compact, parse
-from hashell.stack.attrd import resuming
+from hashell.model.text.xml_format import compact, parse
+from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.effects import AckClient, AskCib, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 
@@ -83,7 +83,7 @@ class Network:
         return self.nodes[name]
 
     def join(self, name: str) -> Node:
-        self.perform("cib_delete", resuming.values_path(name), None, 2)
+        self.perform("cib_delete", restart_recovery.values_path(name), None, 2)
         node = self.nodes[name] = Node(self, name, name[1:])
         self.members()
         node.run(node.core.start(self.now))
@@ -94,8 +94,8 @@ class Network:
     def restart(self, name: str) -> Node:
         """Its manager dies, and a new one reads the CIB before what is on its way has been delivered."""
         node = Node(self, name, name[1:])
-        found = query(self.cib, resuming.values_path(name), CallOption.XPATH)[1]
-        resuming.recover_values(node.core.table, name, node.node_id, found)
+        found = query(self.cib, restart_recovery.values_path(name), CallOption.XPATH)[1]
+        restart_recovery.recover_values(node.core.table, name, node.node_id, found)
         del self.nodes[name]
         self.settle()
         self.members()

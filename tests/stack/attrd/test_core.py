@@ -6,10 +6,10 @@ import random
 
 import pytest
 
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.attrd import messages
 from hashell.stack.attrd.attributes import Attribute, expand, failure_pattern, parse_dampening
-from hashell.stack.attrd.resuming import LAST_LOOK, SECOND_LOOK
+from hashell.stack.attrd.restart_recovery import LAST_LOOK, SECOND_LOOK
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
 

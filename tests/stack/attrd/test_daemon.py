@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.document import CallOption
-from hashell.model.xmltext import parse
+from hashell.model.cib.document import CallOption
+from hashell.model.text.xml_format import parse
 from hashell.stack.attrd import daemon as attrd
 from hashell.stack.cib import daemon as cib
 from hashell.stack.wire.attrd.client import AttrdClient

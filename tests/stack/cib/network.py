@@ -7,8 +7,8 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.model.document import CallOption, empty_cib
-from hashell.model.xmltext import compact, parse
+from hashell.model.cib.document import CallOption, empty_cib
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.cib.core import CibCore
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer

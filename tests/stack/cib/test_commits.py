@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model import patchset
-from hashell.model.document import Rc
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse
+from hashell.model.cib import patchset
+from hashell.model.cib.document import Rc
+from hashell.model.cib.version import CibVersion
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.cib import receipts, term
 from hashell.stack.cib.commits import COMMIT_SECONDS
 from hashell.stack.wire.cib import messages, storagereport

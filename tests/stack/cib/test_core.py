@@ -6,10 +6,10 @@ import random
 
 import pytest
 
-from hashell.model.document import CallOption, Rc, empty_cib
-from hashell.model.patchset import apply
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse
+from hashell.model.cib.document import CallOption, Rc, empty_cib
+from hashell.model.cib.patchset import apply
+from hashell.model.cib.version import CibVersion
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.cib.effects import NotifyClients
 from tests.stack.cib.network import SYNC, Network
 

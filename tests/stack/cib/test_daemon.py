@@ -14,14 +14,14 @@ from typing import cast
 import pytest
 from lxml import etree
 
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.cib.sections import HIGHEST_SCHEMA
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic
-from hashell.model.document import CallOption, Rc
-from hashell.model.sections import HIGHEST_SCHEMA
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.settings import NodeSettings
 from hashell.stack.cib.daemon import main, schema_of_tools
-from hashell.stack.cib.savequeue import DiskWriter
+from hashell.stack.cib.disk_writer import DiskWriter
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command

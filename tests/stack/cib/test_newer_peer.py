@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.document import empty_cib
-from hashell.model.version import CibVersion
+from hashell.model.cib.document import empty_cib
+from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.core import DIGEST_TIMER, CibCore
 from hashell.stack.effects import LogLine, SendPeer, SetTimer
 

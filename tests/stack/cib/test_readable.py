@@ -8,12 +8,12 @@ import random
 import pytest
 from lxml import etree
 
-from hashell.model.digest import digest_v1
-from hashell.model.document import CallOption, Rc, copy_tree, empty_cib
-from hashell.model.patchset import create
-from hashell.model.readable import LEVELS, TAG_BYTES, depth, find_limit_violation
+from hashell.model.cib.digest import digest_v1
+from hashell.model.cib.document import CallOption, Rc, copy_tree, empty_cib
+from hashell.model.cib.limits import LEVELS, TAG_BYTES, depth, find_limit_violation
+from hashell.model.cib.patchset import create
 from hashell.model.schema import find_cib_problems
-from hashell.model.xmltext import compact, parse, pretty
+from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 from tests.stack.cib.network import SYNC, Network
 

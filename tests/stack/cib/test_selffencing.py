@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.document import Rc, empty_cib
-from hashell.model.xmltext import parse
+from hashell.model.cib.document import Rc, empty_cib
+from hashell.model.text.xml_format import parse
 from hashell.stack.cib.core import CibCore
 from hashell.stack.effects import ReplyClient, SendPeer
 

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.digest import digest_v1
-from hashell.model.document import Rc, empty_cib
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import parse, pretty
+from hashell.model.cib.digest import digest_v1
+from hashell.model.cib.document import Rc, empty_cib
+from hashell.model.cib.version import CibVersion
+from hashell.model.text.xml_format import parse, pretty
 from hashell.stack.cib.storage import CibDirectory, CibStorage, ReadOnlyCibDirectory
 
 
@@ -258,7 +258,7 @@ def test_modes_of_real_files(tmp_path):
 _WRITER = """
 import sys
 from pathlib import Path
-from hashell.model.document import empty_cib
+from hashell.model.cib.document import empty_cib
 from hashell.stack.cib.storage import CibStorage, Folder, Untouched
 storage = CibStorage(Folder(Path(sys.argv[1])))
 document = empty_cib()

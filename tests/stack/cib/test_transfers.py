@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.document import CallOption, empty_cib
+from hashell.model.cib.document import CallOption, empty_cib
+from hashell.model.cib.version import CibVersion
 from hashell.model.request.status import execute_request
-from hashell.model.version import CibVersion
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.stack.cib import transfers
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network, Node
-from tests.stack.cib.test_meetings import ALL, configured, knowing, version
+from tests.stack.cib.test_peer_versions import ALL, configured, knowing, version
 
 STOP = """<primitive id="web"><meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/>
 </meta_attributes></primitive>"""

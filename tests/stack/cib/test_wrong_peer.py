@@ -8,10 +8,10 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.model.digest import digest_v2
-from hashell.model.document import copy_tree
-from hashell.model.xmltext import compact, parse
-from hashell.stack.repeats import RepeatFilter
+from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.document import copy_tree
+from hashell.model.text.xml_format import compact, parse
+from hashell.stack.repeat_filter import RepeatFilter
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.peers.frame import ClusterMessage, encode

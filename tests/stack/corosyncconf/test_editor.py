@@ -7,9 +7,9 @@ import pytest
 from hashell.deploy.ring.check import validate_conf
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
 from hashell.stack.corosyncconf.nodes import read_nodes
 from hashell.stack.corosyncconf.parser import parse_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText, is_open
 
 DEVICE = {"host": "192.0.2.14", "algorithm": "ffsplit", "tls": "off"}

@@ -2,9 +2,9 @@
 
 import pytest
 
-from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
-from hashell.model.inputlimits import MAX_ERRORS
+from hashell.model.text.decoding import encode_text
+from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.lines import decode_conf, is_portable
 from hashell.stack.corosyncconf.parser import parse_conf

@@ -7,7 +7,7 @@ import pytest
 from hashell.deploy.ring.check import conf_warnings, validate_conf
 from hashell.stack.corosyncconf.diagnostics import ShortPings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.timing import totem_timing_lines
 
 

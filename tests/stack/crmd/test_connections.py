@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.alerts import AlertEvent
-from hashell.model.version import CibVersion
+from hashell.model.cib.alerts import AlertEvent
+from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections import attributes

@@ -9,7 +9,7 @@ from functools import partial
 import pytest
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fencing.late_results import FencingTiming

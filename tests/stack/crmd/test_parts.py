@@ -7,8 +7,8 @@ import contextlib
 import pytest
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, record, was_active
 from hashell.ra.agent import AgentId

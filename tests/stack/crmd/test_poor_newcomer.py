@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model import patchset
-from hashell.model.document import copy_tree
+from hashell.model.cib import patchset
+from hashell.model.cib.document import copy_tree
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld

@@ -19,8 +19,8 @@ from lxml import etree
 
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
+from hashell.model.cib.document import CallOption
 from hashell.model.diagnostics import HashellError
-from hashell.model.document import CallOption
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient, CibError

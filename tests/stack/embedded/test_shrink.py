@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.version import CibVersion
 from hashell.stack.cib.storage import CibDirectory, CibStorage, ReadOnlyCibDirectory
 from hashell.stack.embedded import EmbeddedCluster
 

@@ -20,7 +20,7 @@ from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.supervisor.prepare import running_pid
+from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc import frame as qbframe
 from tests.patience import DEADLINE
 

@@ -15,14 +15,14 @@ from collections.abc import Callable
 from pathlib import Path
 from unittest.mock import patch
 
-from hashell.stack.lease import cards, kernel
+from hashell.stack.lease import interfaces, kernel
+from hashell.stack.lease.address_guard import LeaseGuard
 from hashell.stack.lease.assembler import Assembler
-from hashell.stack.lease.cards import has_filter, list_interfaces
-from hashell.stack.lease.doubles import DuplicateAddresses
+from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
 from hashell.stack.lease.filter import HOME, Filter, pin_directory
-from hashell.stack.lease.keeper import InterfaceWatcher
+from hashell.stack.lease.interface_watcher import InterfaceWatcher
+from hashell.stack.lease.interfaces import has_filter, list_interfaces
 from hashell.stack.lease.program import NEXT
-from hashell.stack.lease.register import LeaseGuard
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
 FAR = 10**12
@@ -189,8 +189,8 @@ async def _police(found: Filter) -> None:
     print(keeper.failure)
     await keeper.close()
 
-    with patch.object(cards, "_is_clsact", return_value=True), patch.object(cards, "has_filter"):
-        cards.put_filter(card, kernel.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
+    with patch.object(interfaces, "_is_clsact", return_value=True), patch.object(interfaces, "has_filter"):
+        interfaces.put_filter(card, kernel.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
     assert not has_filter(card)
     keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: "wire0" in keeper.failure)

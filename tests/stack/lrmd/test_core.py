@@ -7,9 +7,9 @@ import sys
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.operation import OperationResult
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.effects import (
     CancelTimer,
     Effect,

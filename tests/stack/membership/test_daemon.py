@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect
 from hashell.stack.membership.daemon import main, ring_host

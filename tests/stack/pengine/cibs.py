@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
 from hashell.model.operation.digest import parameters_digest
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.invariants import check_invariants
 from hashell.stack.pengine.state import Action, Resource

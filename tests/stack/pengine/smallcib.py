@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack import unpack_cluster

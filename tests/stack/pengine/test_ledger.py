@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.dates import from_epoch
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Kind, Ledger

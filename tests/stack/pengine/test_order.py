@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.dates import from_epoch
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.create.orderings import order_tasks, relate
 from hashell.stack.pengine.graph.dot import build_dot

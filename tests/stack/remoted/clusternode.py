@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.settings import NodeSettings
 from hashell.stack.remoted.daemon import RemoteNodeDaemon
 from hashell.stack.wire.remote.credentials import Credentials

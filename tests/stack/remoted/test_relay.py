@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.remoted.relay import Relay
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE, COMPRESSED
 from hashell.stack.wire.pacemaker.server import Request

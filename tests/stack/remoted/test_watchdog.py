@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.stack.remoted import watchdog
 
 

@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.document import empty_cib
+from hashell.model.cib.document import empty_cib
 from hashell.settings import NodeSettings
 from hashell.stack.schedulerd import daemon as daemon_module
 from hashell.stack.schedulerd.daemon import SchedulerDaemon
-from hashell.stack.schedulerd.inputs import InputStore
+from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from tests.patience import DEADLINE
 

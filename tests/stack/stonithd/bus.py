@@ -8,9 +8,9 @@ from collections.abc import Callable, Mapping
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import AgentMetadata, parse_metadata
-from hashell.model.xmltext import parse
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_metadata import AgentMetadata, parse_metadata
+from hashell.model.text.xml_format import parse
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import (
     AckClient,
@@ -27,9 +27,9 @@ from hashell.stack.effects import (
 )
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.marks import Process
-from hashell.stack.stonithd.moment import InputContext
-from hashell.stack.stonithd.selffencing import SaveWatchdogTimeouts
+from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
 
 GOOD = FenceResult(0, ExecStatus.DONE)
 BAD = FenceResult(1, ExecStatus.ERROR, "agent says no")

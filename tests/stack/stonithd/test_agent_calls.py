@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import parse_metadata
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_metadata import parse_metadata
 from hashell.ra.agent import FenceResult
-from hashell.stack.stonithd.cibdevices import FencingConfiguration
+from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.devices import DeviceSpec
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status
 from tests.stack.stonithd.test_levels import topology

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.agentmeta import AgentMetadata, parse_metadata
+from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.stack.stonithd.device import Device
 from tests.stack.stonithd.bus import Bus
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.xmltext import compact
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.text.xml_format import compact
 from hashell.stack.stonithd.topology import LevelKey
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE
 from hashell.stack.wire.stonithd.operation import Outcome
@@ -422,7 +422,7 @@ def test_malformed_requests() -> None:
         '<stonith_command st_op="st_relay"/>',
         '<stonith_command st_op="st_fence_history"><st_execute st_state="9"/></stonith_command>',
     ):
-        from hashell.model.xmltext import parse
+        from hashell.model.text.xml_format import parse
 
         bus.apply("n1", bus.cores["n1"].peer_message("n1", parse(text), bus.at()))
     bus.run()

@@ -12,7 +12,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.operation import Operation
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.ra.agent import AgentId
 from hashell.ra.fence import FenceAgents
 from hashell.settings import NodeSettings

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.ra.agent import FenceResult
-from hashell.stack.stonithd.cibdevices import FencingConfiguration
+from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.devices import DeviceSpec
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, metadata, status
 

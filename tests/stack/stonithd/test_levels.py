@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.stack.stonithd.topology import LevelKey
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.stack.stonithd.bus import status
 from tests.stack.stonithd.test_levels import topology
-from tests.stack.stonithd.test_needless import ALL, LEFT, cluster, lose
+from tests.stack.stonithd.test_redundant_requests import ALL, LEFT, cluster, lose
 
 
 def test_a_node_that_was_switched_on_since_is_fenced_again() -> None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.model.agentmeta import AgentMetadata, parse_metadata
-from hashell.stack.stonithd.cibdevices import FencingConfiguration
+from hashell.model.agent_metadata import AgentMetadata, parse_metadata
+from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.topology import LevelKey
 from tests.stack.stonithd.bus import BAD, GOOD, META, Bus
 

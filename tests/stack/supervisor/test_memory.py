@@ -9,14 +9,14 @@ import time
 
 import pytest
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.supervisor.core import DaemonSpec
-from hashell.stack.supervisor.forked import run_forked
-from hashell.stack.supervisor.prepare import AlreadyRunning
+from hashell.stack.supervisor.forked_check import run_forked
 from hashell.stack.supervisor.processes import NodeProcess
+from hashell.stack.supervisor.startup_checks import AlreadyRunning
 
 
 def modules_after(code: str) -> set[str]:
@@ -45,7 +45,7 @@ def test_the_first_transition_imports_nothing():
     """Only a DC asks the scheduler: a new one would wait for the engine while a lost node's resources are down."""
     run = """
 import time
-from hashell.model.document import empty_cib
+from hashell.model.cib.document import empty_cib
 from hashell.stack.schedulerd import daemon
 assert daemon._schedule(empty_cib(), time.time(), 1)[1] is not None"""
     imported = modules_after(f"{LOAD}{run}") - modules_after(LOAD)

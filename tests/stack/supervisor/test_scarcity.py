@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.supervisor.marked import kill_marked
 from hashell.stack.supervisor.nodelock import AlreadyRunning, NodeLock, pid_file
-from hashell.stack.supervisor.prepare import running_pid
+from hashell.stack.supervisor.startup_checks import running_pid
 from tests.stack.supervisor.test_node import DEADLINE, Node, until
 
 #: What fails once, and with which error, when there is a file of its name.

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog import guard, keeping, sbd
+from hashell.stack.watchdog import guard, manager, sbd
 from tests.stack.watchdog.nowayout import nowayout_driver
-from tests.stack.watchdog.test_keeping import Surroundings, around
+from tests.stack.watchdog.test_manager import Surroundings, around
 
 __all__ = ["around"]
 
@@ -18,9 +18,9 @@ __all__ = ["around"]
 async def test_it_is_always_fed(tmp_path: Path, around: Surroundings, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HASHELL_WATCHDOG", str(tmp_path / "device"))
     monkeypatch.setattr(sbd, "PROGRAM", tmp_path / "none")
-    monkeypatch.setattr(keeping, "_OPTION_SECONDS", 0.05)
+    monkeypatch.setattr(manager, "_OPTION_SECONDS", 0.05)
     settings = NodeSettings(run_dir=tmp_path)
-    kept = keeping.WatchdogManager(settings)
+    kept = manager.WatchdogManager(settings)
     with nowayout_driver(tmp_path / "device") as driver:
         async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
             tasks.create_task(kept.follow())

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from hashell.client.source import FileSource
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Options, Session
-from hashell.tui.sources import target_for_source
-from hashell.tui.view import ClusterView
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.sources.targets import target_for_source
 from tests.hashellcommand import Hashell
 from tests.status.clusters import cluster
 

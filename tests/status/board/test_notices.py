@@ -18,13 +18,13 @@ from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.live.events import add_start_times, events_between
+from hashell.status.why.details import build_resource_details
 from hashell.status.why.explain import explain_resource
-from hashell.status.why.ofnode import explain_node
-from hashell.status.why.story import build_resource_details
-from hashell.tui.boardrows import Folds, board_columns, board_rows
-from hashell.tui.header import header_text
-from hashell.tui.view import ClusterView
-from tests.status.board.test_wanted import dead, with_meta, without
+from hashell.status.why.node_explanation import explain_node
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.panes.header import header_text
+from hashell.tui.rows.board_rows import Folds, board_columns, board_rows
+from tests.status.board.test_inactive_resources import dead, with_meta, without
 from tests.status.clusters import _op, cluster
 from tests.tui.stage import Stage
 

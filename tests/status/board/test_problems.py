@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from lxml.etree import SubElement, _Element, fromstring, tostring
 
-from hashell.client.fencereach import FencingGap
+from hashell.client.fence_coverage import FencingGap
 from hashell.client.fencing import FencingEvent
-from hashell.model.silentdaemons import ATTRIBUTE, format_unresponsive
-from hashell.model.turns import RollingMarker
+from hashell.model.rolling_markers import RollingMarker
+from hashell.model.unresponsive_daemons import ATTRIBUTE, format_unresponsive
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
@@ -21,13 +21,13 @@ from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
 from hashell.status.listing.display import Display
 from hashell.status.live.events import add_start_times
-from hashell.status.why.ofnode import explain_node
-from hashell.status.why.story import build_resource_details
-from hashell.tui.boardrows import Folds, board_rows
-from hashell.tui.clusterlist import cluster_row
-from hashell.tui.header import cluster_summary_text, header_text
-from hashell.tui.plain.saying import summary
-from hashell.tui.view import ClusterView
+from hashell.status.why.details import build_resource_details
+from hashell.status.why.node_explanation import explain_node
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.panes.header import cluster_summary_text, header_text
+from hashell.tui.plain.formatting import summary
+from hashell.tui.rows.board_rows import Folds, board_rows
+from hashell.tui.screens.cluster_list import cluster_row
 from tests.hashellcommand import Hashell
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.clusters import cluster

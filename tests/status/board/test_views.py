@@ -9,9 +9,9 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
-from hashell.model.xmltext import compact, parse
-from hashell.status.board.beside import DaemonState
+from hashell.model.text.xml_format import compact, parse
 from hashell.status.board.build import build_board
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import NodeView
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.release import FEATURE_SET
-from hashell.status.board.beside import DaemonState
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display

@@ -15,8 +15,8 @@ from lxml import etree
 
 from hashell.cli import main
 from hashell.client import live
-from hashell.model.commandcodes import ExitCode
-from hashell.model.xmltext import pretty
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.frame import abstract_address
 from tests.status.clusters import cluster

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.dates import format_local_time
-from hashell.status.history.happened import merge_cluster_events
+from hashell.model.values.dates import format_local_time
+from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.logtext import Clock, LogLine, read_lines
 from hashell.status.history.losses import Loss, Stage, find_losses
 from hashell.status.history.names import Names

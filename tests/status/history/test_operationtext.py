@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.history.operationtext import operation_lines
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agentcodes import describe_exit_code
-from hashell.model.dates import from_epoch
+from hashell.model.agent_codes import describe_exit_code
+from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.status.listing.outline import Outline

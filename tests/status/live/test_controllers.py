@@ -9,8 +9,8 @@ import pytest
 
 from hashell.lightclass import replace
 from hashell.status.board.build import build_board
+from hashell.status.board.hung_controller import with_hung_controller
 from hashell.status.board.problems import problems_of
-from hashell.status.board.silence import with_hung_controller
 from hashell.status.live import controllers
 from hashell.status.live.controllers import ControllerWatch
 from tests.status.clusters import cluster

@@ -7,14 +7,14 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
-from hashell.model.xmltext import parse
-from hashell.status.board.beside import DaemonState
+from hashell.model.text.xml_format import parse
 from hashell.status.board.build import build_board
+from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.live.events import add_start_times, events_between, events_of
-from hashell.status.why.story import build_fencing_details
+from hashell.status.why.details import build_fencing_details
 from tests.stack.pengine.cibs import cib, clone, entry, primitive, ran, state
 from tests.status.clusters import cluster
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_ring, fencing_frame, fencing_of
 from tests.status.clusters import cluster, ring_with_voter
 

@@ -7,11 +7,11 @@ from copy import deepcopy
 
 import pytest
 
+from hashell.status.board.pending_starts import with_pending_starts
 from hashell.status.board.snapshot import snapshot_of
-from hashell.status.board.starting import with_pending_starts
 from hashell.status.live.reader import Reader
 from tests.benchmarks.monitor import big_cluster, flip
-from tests.status.board.test_wanted import with_meta
+from tests.status.board.test_inactive_resources import with_meta
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0

@@ -7,10 +7,10 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.undo.change import Change, change_between
-from hashell.model.xmltext import pretty
+from hashell.model.text.xml_format import pretty
 from hashell.status.history.records import PeInput
 from hashell.status.past.decisions import decisions
-from hashell.status.past.moments import Kind
+from hashell.status.past.entries import Kind
 from tests.status.clusters import cluster
 
 

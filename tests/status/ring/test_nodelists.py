@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.newtext import generate_corosync_conf
+from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.ring.nodelists import NodeLists, node_lists

@@ -12,9 +12,9 @@ from hashell.grammar.edit import placement, roles
 from hashell.grammar.edit.values import set_parameter
 from hashell.model.operation.digest import parameters_digest
 from hashell.status.board.snapshot import snapshot_of
+from hashell.status.simulation.affected_services import find_affected_services
+from hashell.status.simulation.cleared_failures import without_failures
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.forgiven import without_failures
-from hashell.status.simulation.served import find_affected_services
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.why.situations import colocation, failcount, failed

@@ -15,8 +15,8 @@ from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_
 from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
-from hashell.tui.studio.engine import SimulationProcess
-from hashell.tui.studio.reviewtext import review_text
+from hashell.tui.editor.forecaster import SimulationProcess
+from hashell.tui.editor.review_text import review_text
 from tests.grammar.sentences.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.past.decisions import summarize_plan
 from hashell.status.simulation.effects import effects
 from hashell.status.simulation.forecast import forecast_of

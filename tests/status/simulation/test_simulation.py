@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
+from hashell.model.values.dates import from_epoch
 from hashell.status.simulation.events import Injections, parse_failure, parse_injection
 from hashell.status.simulation.run import Request, Simulation
 from tests.conformance.test_lease_cases import after_fencing

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.operation.digest import operation_digest
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.ring.lease import LeaseView
 from hashell.status.simulation.whatif import fail_resource, lose_node
-from tests.model.coverage.test_coverage import DISK, HERE, SITE, cib, history
+from tests.model.lease_policy.test_coverage import DISK, HERE, SITE, cib, history
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.model.dates import from_epoch
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
 from hashell.status.why import explain
 from tests.stack.pengine.cibs import NOW
 from tests.status.why.situations import GOLDEN, Situation

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.status.why.explain import ResolvingCase
 from hashell.status.why.nodes import node_causes
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state

@@ -11,9 +11,9 @@ import json
 
 import pytest
 
-from hashell.model.dates import from_epoch
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
 from hashell.shell.commandtable.root import root_level
 from hashell.status.why.answer import Cause
 from hashell.status.why.explain import explain_resource

@@ -6,18 +6,18 @@ from pathlib import Path
 
 from hashell.client.source import LiveSource
 from hashell.tui.app import Monitor
-from hashell.tui.operator import ClusterChangeExecutor
-from hashell.tui.sources import target_for_source
-from hashell.tui.storyview import StoryView
-from hashell.tui.studio.addbox import AddBox
-from hashell.tui.studio.formview import FieldInput, FormView
-from hashell.tui.studio.picklist import PickList
-from hashell.tui.studio.review import Review
-from hashell.tui.studio.ruleview import RuleView
-from hashell.tui.studio.screen import Studio
+from hashell.tui.changes.executor import ClusterChangeExecutor
+from hashell.tui.editor.add_dialog import AddBox
+from hashell.tui.editor.form_view import FieldInput, FormView
+from hashell.tui.editor.review import Review
+from hashell.tui.editor.screen import Studio
+from hashell.tui.editor.sentence_view import RuleView
+from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.pick_list import PickList
+from hashell.tui.sources.targets import target_for_source
+from tests.tui.editor.desk import said, shown
 from tests.tui.film.frames import Camera, Frame
 from tests.tui.stage import press, rows, until
-from tests.tui.studio.desk import said, shown
 from tests.tui.test_live import running
 
 SIZE = (100, 28)

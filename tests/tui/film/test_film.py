@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.tui.header import footer_text
+from hashell.tui.editor.form_view import KEYS
+from hashell.tui.editor.keys import COMMANDS
 from hashell.tui.keys import COMMANDS as OF_THE_BOARD
-from hashell.tui.studio.formview import KEYS
-from hashell.tui.studio.keys import COMMANDS
+from hashell.tui.panes.header import footer_text
 from tests.tui.film import FILM
 from tests.tui.film.frames import Frame, Look
 from tests.tui.film.session import SIZE, play

@@ -15,17 +15,17 @@ import pytest
 from hashell.client.source import FileSource
 from hashell.lightclass import replace
 from hashell.status.board.problem import Problem
-from hashell.tui import ways
-from hashell.tui.action import Action
+from hashell.tui import endpoints
+from hashell.tui.changes.action import Action
+from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.plain import session
-from hashell.tui.plain.saying import changed_lines
+from hashell.tui.plain.commands import ACTIONS, QUERIES
+from hashell.tui.plain.formatting import changed_lines
 from hashell.tui.plain.session import PlainMonitor
-from hashell.tui.plain.words import ACTIONS, QUERIES
-from hashell.tui.settling import ProgressCallback
-from hashell.tui.sources import target_for_source
+from hashell.tui.sources.targets import target_for_source
 from tests.status.clusters import cluster
+from tests.tui.editor.desk import cib_file
 from tests.tui.stage import Stage
-from tests.tui.studio.desk import cib_file
 
 
 class Listener:
@@ -88,7 +88,7 @@ async def test_a_monitor_that_cannot_tell_any_more_ends() -> None:
 
 
 async def test_who_listens_is_told_by_which_node_the_cluster_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ways, "RETURN_SECONDS", 0.01)
+    monkeypatch.setattr(endpoints, "RETURN_SECONDS", 0.01)
     stage, other = Stage(cluster(lost=3), name="node1"), Stage(name="node2")
     stage.cib.set("have-quorum", "0")
     stage.cib.find("status/node_state[@id='3']").set("expected", "member")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.agenttools.fence_lease import METADATA
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack import hashelld
 from hashell.stack.remoted import main as remoted
 from tools.pages.man.programs import codes_of, options_of

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hashell.model.version import compare_feature_sets
+from hashell.model.cib.version import compare_feature_sets
 from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
 from hashell.stack.election.core import Age
 

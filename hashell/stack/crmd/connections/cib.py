@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.document import CallOption
-from hashell.model.values import integer, integer_of
+from hashell.model.cib.document import CallOption
+from hashell.model.values.scalars import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.effects import AskCib

@@ -9,7 +9,7 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.model.operation import Operation
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.ra.address.guard import ORDERED_AT
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings

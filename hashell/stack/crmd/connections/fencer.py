@@ -9,9 +9,9 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agentcodes import describe_agent_result
-from hashell.model.alerts import FENCING, AlertEvent
-from hashell.model.values import integer_of
+from hashell.model.agent_codes import describe_agent_result
+from hashell.model.cib.alerts import FENCING, AlertEvent
+from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx

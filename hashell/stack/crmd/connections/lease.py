@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable
 
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd.connections.worker import FAILURES

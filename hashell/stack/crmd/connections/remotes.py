@@ -16,14 +16,14 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.durations import milliseconds
 from hashell.model.operation import Operation
-from hashell.model.values import integer, integer_of
+from hashell.model.values.durations import milliseconds
+from hashell.model.values.scalars import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.executor import send_to_executor
-from hashell.stack.crmd.connections.relay import RemoteRelay
+from hashell.stack.crmd.connections.ipc_proxy import RemoteRelay
 from hashell.stack.crmd.connections.worker import Worker
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdError
 from hashell.stack.wire.lrmd.messages import command, read_result, registration

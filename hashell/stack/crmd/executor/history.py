@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import copy_tree
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import copy_tree
 from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark_in_progress

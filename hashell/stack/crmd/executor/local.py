@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan

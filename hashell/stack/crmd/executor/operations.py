@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode, describe_agent_result
-from hashell.model.alerts import RESOURCE, AlertEvent
-from hashell.model.commandcodes import ExitCode
-from hashell.model.document import CallOption
+from hashell.model.agent_codes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.cib.alerts import RESOURCE, AlertEvent
+from hashell.model.cib.document import CallOption
+from hashell.model.exit_codes import ExitCode
 from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, evidence
 from hashell.model.operation.history import (
     NO_UUID,
@@ -25,8 +25,8 @@ from hashell.model.operation.history import (
     record,
 )
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.values import integer, is_true
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import integer, is_true
 from hashell.ra.agent import AgentId
 from hashell.ra.redaction import extract_evidence
 from hashell.stack.crmd.context import Context

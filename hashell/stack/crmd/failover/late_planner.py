@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.document import move_to_new_document
+from hashell.model.cib.document import move_to_new_document
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.planner import TASK

@@ -19,15 +19,15 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import OcfCode
-from hashell.model.coverage import find_covered
-from hashell.model.coverage.agents import NAMESPACE, Trait, trait_of
-from hashell.model.coverage.sequence import Sequences, in_start_order
-from hashell.model.coverage.takeover import find_failed_over
-from hashell.model.dates import from_epoch
+from hashell.model.agent_codes import OcfCode
+from hashell.model.lease_policy import find_covered
+from hashell.model.lease_policy.agents import NAMESPACE, Trait, trait_of
+from hashell.model.lease_policy.start_order import Sequences, in_start_order
+from hashell.model.lease_policy.takeover import find_failed_over
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import Agent
+from hashell.model.values.dates import from_epoch
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource

@@ -14,8 +14,8 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.document import move_to_new_document
-from hashell.model.version import CibVersion
+from hashell.model.cib.document import move_to_new_document
+from hashell.model.cib.version import CibVersion
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts, has_expired

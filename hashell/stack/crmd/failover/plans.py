@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import FAILOVER_PLAN_UUID
-from hashell.model.values import integer, integer_of
+from hashell.model.values.scalars import integer, integer_of
 from hashell.stack.crmd.membership.peers import PeerTable
 from hashell.stack.crmd.transition.graph import Action, Transition
 

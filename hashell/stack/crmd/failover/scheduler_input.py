@@ -7,18 +7,18 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.goingdown import avoid_stopping_instances
-from hashell.model.coverage.resting import count_promoted_in_maintenance
-from hashell.model.document import copy_tree
-from hashell.model.ids import base_name
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import copy_tree
+from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.pending_stops import avoid_stopping_instances
+from hashell.model.lease_policy.promoted_groups import count_promoted_in_maintenance
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, drop_resolved_failure, node_history, record, was_active
 from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
-from hashell.model.values import integer_of
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.executor.operations import parse_operation_request
 from hashell.stack.crmd.transition.graph import Action

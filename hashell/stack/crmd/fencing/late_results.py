@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE

@@ -11,11 +11,11 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.document import CallOption, copy_tree
+from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.events import EventId
-from hashell.model.scores import INFINITY
-from hashell.model.values import integer
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import integer
+from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.fencing.late_results import FencingTiming
@@ -233,7 +233,7 @@ class Fencing:
 
         A node with active resources continues only if all peers know that it is back; exiting then would cause a
         fencing loop. Pacemaker controllers never know that. But a Pacemaker DC delays starts for a pending node, so a
-        joined node rejoins (`compat/rejoining.py`): exiting would leave its resources running while they start
+        joined node rejoins (`compat/rejoin_after_fencing.py`): exiting would leave its resources running while they start
         elsewhere.
 
         `younger` means that this controller may have started after the request.

@@ -7,7 +7,7 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.effects import AttrdRefresh, AttrdUpdate
 from hashell.stack.crmd.executor.history import ExecutorState

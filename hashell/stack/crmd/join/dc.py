@@ -11,13 +11,13 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.coverage.nodes import is_member
-from hashell.model.document import CallOption, copy_tree
+from hashell.model.cib.document import CallOption, copy_tree
+from hashell.model.cib.version import COUNTERS, counter
+from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import carry_over
-from hashell.model.values import is_true
-from hashell.model.version import COUNTERS, counter
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.document import nodes_matching
-from hashell.model.nodekinds import REMOTE_NODES_XPATH, names_in
+from hashell.model.cib.document import nodes_matching
+from hashell.model.cib.node_kinds import REMOTE_NODES_XPATH, names_in
 from hashell.model.operation.history import was_active
-from hashell.model.values import integer, is_true
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import integer, is_true
 
 # Task of the message that broadcasts a remote node's state.
 TASK = "remote_state"

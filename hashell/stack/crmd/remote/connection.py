@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Protocol
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.nodekinds import address_in
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.cib.node_kinds import address_in
 from hashell.model.operation import Operation
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import (
     CancelOperation,

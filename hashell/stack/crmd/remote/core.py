@@ -11,13 +11,13 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.document import CallOption, Rc
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
-from hashell.model.values import integer_of
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import (

@@ -9,12 +9,12 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import copy_tree
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import record
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import CancelOperation, ExecutorEffect, OnRemote

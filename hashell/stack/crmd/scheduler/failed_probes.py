@@ -11,9 +11,9 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.agentcodes import OcfCode
+from hashell.model.agent_codes import OcfCode
 from hashell.model.operation.history import was_active
-from hashell.model.values import integer, integer_of, is_true
+from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.transition.graph import Action
 
 _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage.nodes import is_member
-from hashell.model.coverage.takeover import starting_histories
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
+from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.takeover import starting_histories
 from hashell.model.operation.history import drop_resolved_failure
 from hashell.model.query import CibQuery
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of

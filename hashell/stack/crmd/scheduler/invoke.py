@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.document import move_to_new_document
+from hashell.model.cib.document import move_to_new_document
 from hashell.model.waits import WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler

@@ -12,8 +12,8 @@ import re
 
 from lxml import etree
 
-from hashell.model.document import copy_tree
-from hashell.model.nodekinds import list_bundle_nodes
+from hashell.model.cib.document import copy_tree
+from hashell.model.cib.node_kinds import list_bundle_nodes
 from hashell.model.operation.history import was_active
 from hashell.stack.crmd.target_role import force_stopped_role
 

@@ -11,14 +11,14 @@ from collections.abc import Collection, Iterable, Iterator
 
 from lxml import etree
 
-from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.goingdown import add_location_constraint
-from hashell.model.coverage.takeover import rewrite_as_succeeded
-from hashell.model.document import copy_tree
-from hashell.model.ids import base_name
+from hashell.model.cib.document import copy_tree
+from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.pending_stops import add_location_constraint
+from hashell.model.lease_policy.takeover import rewrite_as_succeeded
 from hashell.model.operation.history import was_active, was_promoted
 from hashell.model.operation.unfinished import UnfinishedOperation, find_unfinished_operations
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.ids import base_name
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 Place = tuple[str, str]  # a node name and a resource's history id

@@ -9,13 +9,13 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import CallOption, copy_tree
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
-from hashell.model.scores import INFINITY
-from hashell.model.xmltext import xpath_literal
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.fsa import State

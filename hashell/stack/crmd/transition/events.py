@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import TransitionKey, effective_rc
 from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.operation.unfinished import AT_JOIN
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.operations import DIRECT, NOT_YET

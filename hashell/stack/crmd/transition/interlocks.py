@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.model.waits import Expiry, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.inherited import InheritedOperations
+from hashell.stack.crmd.transition.inherited_operations import InheritedOperations
 from hashell.stack.crmd.transition.premature_stops import find_failed_resources, find_premature_stops
 from hashell.stack.crmd.transition.promotions import PendingNode, find_pending_nodes, unsafe_promotions
 

@@ -7,9 +7,9 @@ from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.model.coverage.chains import find_reachable
-from hashell.model.ids import base_name
+from hashell.model.lease_policy.chains import find_reachable
 from hashell.model.operation.history import has_failed
+from hashell.model.values.ids import base_name
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 _OPPOSITE_TASKS = {"stop": "start", "demote": "promote"}

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.coverage.chains import find_reachable
-from hashell.model.coverage.nodes import is_joining
-from hashell.model.ids import base_name
+from hashell.model.lease_policy.chains import find_reachable
+from hashell.model.lease_policy.nodes import is_joining
 from hashell.model.operation.history import may_be_promoted, was_active
-from hashell.model.values import integer_of
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
 from hashell.stack.crmd.transition.graph import Action, Transition
 

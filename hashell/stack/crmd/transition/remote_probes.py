@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.model.values import integer, is_true
+from hashell.model.values.scalars import integer, is_true
 from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
 # Clones with notifications or unique instances still wait for all probes.

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.values import integer_of
-from hashell.model.xmltext import xpath_literal
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import CONTAINER
 from hashell.stack.crmd.target_role import force_stopped_role

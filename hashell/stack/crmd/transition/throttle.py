@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum
 
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import Action
 

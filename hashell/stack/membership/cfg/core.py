@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.membership.cfg import messages as m
 from hashell.stack.membership.effects import AskShutdown, ChangeKey, Die, Refused, ReloadConfig, ShutdownReply

@@ -13,7 +13,7 @@ from hashell.stack.membership.ipc.callers import Callers, PrivilegeLevel
 from hashell.stack.wire.access.table import find_access_entry
 from hashell.stack.wire.access.verdicts import Verdict, decide_access
 from hashell.stack.wire.corosync.layout import Codec, CodecError, CsError, Message, Request, plain_response
-from hashell.stack.wire.ipc.places import fallback_ipc_dir, offered_kind
+from hashell.stack.wire.ipc.connection_files import fallback_ipc_dir, offered_kind
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 
 BUFFER = 1 << 20

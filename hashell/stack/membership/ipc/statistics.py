@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from hashell.stack.membership.core import RingNode
-from hashell.stack.membership.effective import SERVICES
+from hashell.stack.membership.effective_config import SERVICES
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.ipc.callers import Callers
 from hashell.stack.membership.totem.packets import COMMIT_TOKEN, HOLD_CANCEL, JOIN, MCAST, MERGE_DETECT, ORF_TOKEN

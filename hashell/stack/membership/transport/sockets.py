@@ -9,8 +9,8 @@ import struct
 from collections.abc import Iterator
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 
 MAX_DATAGRAM = 65536
 BURST = 64  # datagrams read before yielding to the event loop

@@ -11,7 +11,7 @@ from hashell.stack.pengine.actions.collective import create_resource_actions
 from hashell.stack.pengine.actions.fencing import schedule_fencing_and_shutdowns
 from hashell.stack.pengine.actions.probes import schedule_probes
 from hashell.stack.pengine.actions.remote import order_remote_connections
-from hashell.stack.pengine.unpack.history.definitions import clear_orphan_failcounts
+from hashell.stack.pengine.unpack.history.config_changes import clear_orphan_failcounts
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet

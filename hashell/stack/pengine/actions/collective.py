@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.values import is_true
+from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.actions.notify import order_notifications
 from hashell.stack.pengine.actions.primitive import create_primitive_actions
 from hashell.stack.pengine.create.actions import pseudo_op

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import OcfCode
+from hashell.model.agent_codes import OcfCode
 from hashell.stack.pengine.actions.remote import remote_state
 from hashell.stack.pengine.create.actions import newest_action, op_key, rsc_op
 from hashell.stack.pengine.create.fencing import fence_node, order_vs_unfencing

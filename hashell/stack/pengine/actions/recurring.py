@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import OcfCode
+from hashell.model.agent_codes import OcfCode
 from hashell.stack.pengine.create.actions import find_actions, new_action, new_cancel, op_key, rsc_op
 from hashell.stack.pengine.create.orderings import new_ordering, relate
 from hashell.stack.pengine.kinds import Act, Rel, Role, parse_role
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.operations.configured import configured_ops, op_enabled
+from hashell.stack.pengine.operations.op_config import configured_ops, op_enabled
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource

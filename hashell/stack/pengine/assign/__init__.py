@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.listing import show_capacity
-from hashell.stack.pengine.assign.sortresources import sort_for_placement
+from hashell.stack.pengine.assign.resource_order import sort_for_placement
+from hashell.stack.pengine.assign.score_listing import show_capacity
 from hashell.stack.pengine.assign.variants import assign_any
 
 if TYPE_CHECKING:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.clusteroptions import COUNT_RESTING
-from hashell.model.ids import base_name
-from hashell.model.scores import add_scores, parse_score
-from hashell.stack.pengine.assign.colocate import apply_colocation
+from hashell.model.options.cluster import COUNT_RESTING
+from hashell.model.values.ids import base_name
+from hashell.model.values.scores import add_scores, parse_score
+from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
-from hashell.stack.pengine.assign.listing import show_promotion
+from hashell.stack.pengine.assign.instance_order import instance_comparison
 from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, with_preferences
-from hashell.stack.pengine.assign.sortinstances import instance_comparison
+from hashell.stack.pengine.assign.score_listing import show_promotion
 from hashell.stack.pengine.kinds import INF, QuorumPolicy, Role
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.mergesort import merge_sort

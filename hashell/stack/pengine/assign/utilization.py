@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.colocate import AFFECTS_LOCATION, colocation_affects
+from hashell.stack.pengine.assign.colocation_scores import AFFECTS_LOCATION, colocation_affects
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary
 from hashell.stack.pengine.hashorder import iteration_order
 from hashell.stack.pengine.kinds import INF, Variant

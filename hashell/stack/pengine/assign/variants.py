@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.chosen import assign_resource, unassign
-from hashell.stack.pengine.assign.colocate import apply_colocation
+from hashell.stack.pengine.assign.assignment import assign_resource, unassign
+from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
-from hashell.stack.pengine.assign.listing import show_scores
+from hashell.stack.pengine.assign.instance_order import parent_entry, sort_instances
 from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.assign.promotable import add_promotion_scores, set_instance_roles
-from hashell.stack.pengine.assign.sortinstances import parent_entry, sort_instances
+from hashell.stack.pengine.assign.score_listing import show_scores
 from hashell.stack.pengine.assign.utilization import limit_by_utilization
 from hashell.stack.pengine.create.colocations import new_colocation
 from hashell.stack.pengine.kinds import INF, QuorumPolicy, Role, Variant

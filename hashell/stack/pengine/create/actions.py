@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.fencing import can_fence, fence_node
 from hashell.stack.pengine.create.singletons import add_action
 from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy, Role
-from hashell.stack.pengine.operations.configured import configure_action, op_attributes
+from hashell.stack.pengine.operations.op_config import configure_action, op_attributes
 from hashell.stack.pengine.queries import is_active
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.values import integer
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.actions.notify import create_notifications
 from hashell.stack.pengine.create.singletons import pseudo_singleton
 from hashell.stack.pengine.graph.xml import action_element

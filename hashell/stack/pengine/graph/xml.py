@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.version import FEATURE_SET
+from hashell.model.cib.version import FEATURE_SET
 from hashell.stack.pengine.actions.remote import router_of
 from hashell.stack.pengine.kinds import Act, Variant
 from hashell.stack.pengine.operations.digests import bundle_address

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.operation.digest import operation_digest, parameters_digest, select_digest_parameters
-from hashell.model.rules import compare_versions
+from hashell.model.values.rules import compare_versions
 from hashell.stack.pengine.kinds import DigestResult
-from hashell.stack.pengine.operations.configured import find_op, op_attributes, op_meta
+from hashell.stack.pengine.operations.op_config import find_op, op_attributes, op_meta
 from hashell.stack.pengine.operations.parameters import parameters
 
 if TYPE_CHECKING:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.nvpairs import Block, apply_blocks, sorted_blocks
-from hashell.model.rules import Context
+from hashell.model.values.nvpairs import Block, apply_blocks, sorted_blocks
+from hashell.model.values.rules import Context
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from hashell.model.values import is_true
-from hashell.stack.pengine.assign.compatible import compatible_instance
+from hashell.model.values.scalars import is_true
+from hashell.stack.pengine.assign.instance_matching import compatible_instance
 from hashell.stack.pengine.create.actions import find_actions
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.kinds import Act, Rel, Variant

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.values import is_true
-from hashell.stack.pengine.assign.chosen import assign_resource
+from hashell.model.values.scalars import is_true
+from hashell.stack.pengine.assign.assignment import assign_resource
 from hashell.stack.pengine.assign.colocations import colocations_as_primary
-from hashell.stack.pengine.assign.compatible import compatible_instance
+from hashell.stack.pengine.assign.instance_matching import compatible_instance
 from hashell.stack.pengine.create.actions import newest_action, set_reason
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.kinds import INF, Act, Rel, Role, Variant

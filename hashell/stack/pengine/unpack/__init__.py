@@ -7,17 +7,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.dates import DateTime, from_epoch
-from hashell.model.featureset import NEWEST, RENAMED, is_feature_set_at_least
-from hashell.model.rules import compare_versions
-from hashell.model.values import is_true, scan_integer
+from hashell.model.cib.feature_set import NEWEST, RENAMED, is_feature_set_at_least
+from hashell.model.values.dates import DateTime, from_epoch
+from hashell.model.values.rules import compare_versions
+from hashell.model.values.scalars import is_true, scan_integer
 from hashell.stack.pengine.kinds import QuorumPolicy
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
 from hashell.stack.pengine.unpack.criteria import apply_criteria
 from hashell.stack.pengine.unpack.health import apply_health
-from hashell.stack.pengine.unpack.history.definitions import check_definitions
+from hashell.stack.pengine.unpack.history.config_changes import check_definitions
 from hashell.stack.pengine.unpack.nodes import unpack_nodes
 from hashell.stack.pengine.unpack.options import unpack_options
 from hashell.stack.pengine.unpack.resources.connections import create_implicit_nodes

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.durations import ms_to_s
-from hashell.model.scores import add_scores
-from hashell.model.values import integer
+from hashell.model.values.durations import ms_to_s
+from hashell.model.values.scalars import integer
+from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.kinds import INF, ProbeMode, Role, Variant
 from hashell.stack.pengine.ledger import Kind

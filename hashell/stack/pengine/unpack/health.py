@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.clusteroptions import option_value
-from hashell.model.scores import add_scores, parse_score, score
-from hashell.model.values import is_true
+from hashell.model.options.cluster import option_value
+from hashell.model.values.scalars import is_true
+from hashell.model.values.scores import add_scores, parse_score, score
 from hashell.stack.pengine.kinds import ProbeMode, Role
 from hashell.stack.pengine.state import Location, Node, ScoredNode
 

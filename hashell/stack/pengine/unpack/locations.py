@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.scores import add_scores
+from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.kinds import INF, ProbeMode
 
 if TYPE_CHECKING:

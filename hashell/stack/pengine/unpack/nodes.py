@@ -5,10 +5,10 @@ from __future__ import annotations
 from bisect import bisect_left
 from typing import TYPE_CHECKING
 
-from hashell.model.clusteroptions import option_value
-from hashell.model.nvpairs import expand
-from hashell.model.rules import Context
-from hashell.model.scores import score
+from hashell.model.options.cluster import option_value
+from hashell.model.values.nvpairs import expand
+from hashell.model.values.rules import Context
+from hashell.model.values.scores import score
 from hashell.stack.pengine.kinds import NodeVariant
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.nodes import name_key

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.clusteroptions import CLUSTER_OPTIONS, NEWER_NAMES, option_value
-from hashell.model.durations import interval_ms
-from hashell.model.nvpairs import expand
-from hashell.model.rules import Context
-from hashell.model.scores import INFINITY, score
-from hashell.model.values import boolean, integer, is_true
+from hashell.model.options.cluster import CLUSTER_OPTIONS, NEWER_NAMES, option_value
+from hashell.model.values.durations import interval_ms
+from hashell.model.values.nvpairs import expand
+from hashell.model.values.rules import Context
+from hashell.model.values.scalars import boolean, integer, is_true
+from hashell.model.values.scores import INFINITY, score
 from hashell.stack.pengine.kinds import QuorumPolicy
 from hashell.stack.pengine.messages import config_error
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.durations import ms_to_s
-from hashell.model.values import boolean, integer, is_true, scan_integer
+from hashell.model.values.durations import ms_to_s
+from hashell.model.values.scalars import boolean, integer, is_true, scan_integer
 from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.create.fencing import fence_node
 from hashell.stack.pengine.kinds import INF, NodeVariant, QuorumPolicy, Role

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from lxml import etree
 
-from hashell.model.acl import Place
+from hashell.model.cib.acl import Place
 from hashell.stack.wire.access import verdicts as access
 from hashell.stack.wire.access.table import find_access_entry
 from hashell.stack.wire.access.verdicts import Verdict

@@ -17,9 +17,9 @@ from enum import Enum
 
 from lxml import etree
 
-from hashell.model.acl import Place, Step
-from hashell.model.document import requests_in
-from hashell.model.values import integer_of
+from hashell.model.cib.acl import Place, Step
+from hashell.model.cib.document import requests_in
+from hashell.model.values.scalars import integer_of
 
 
 class AllowedUsers(Enum):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.messages import read_query_reply, request, set_all
 from hashell.stack.wire.ipc.client import IpcError

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model import patchset
-from hashell.model.document import CallOption, Rc, move_to_new_document, rc_text
-from hashell.model.values import integer
-from hashell.model.version import CibVersion
+from hashell.model.cib import patchset
+from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_text
+from hashell.model.cib.version import CibVersion
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.messages import CAVEAT, command, output_of, registration, subscription, transaction
 from hashell.stack.wire.ipc.client import IpcError

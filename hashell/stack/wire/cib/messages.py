@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.model.digest import digest_v2
-from hashell.model.document import CallOption, copy_tree, shallow_copy
-from hashell.model.version import FEATURE_SET, CibVersion
+from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.document import CallOption, copy_tree, shallow_copy
+from hashell.model.cib.version import FEATURE_SET, CibVersion
 
 # The notification that nodes have left the membership; a hashell extension.
 LEFT = "cib_left_notify"

@@ -6,8 +6,8 @@ import asyncio
 import logging
 from collections.abc import Sequence
 
-from hashell.model import acl
-from hashell.model.acl import Place
+from hashell.model.cib import acl
+from hashell.model.cib.acl import Place
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError

@@ -18,9 +18,9 @@ from dataclasses import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
+from hashell.stack.wire.ipc.connection_files import IpcNameInUse
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
-from hashell.stack.wire.ipc.guests import UserQuotas
-from hashell.stack.wire.ipc.places import IpcNameInUse
+from hashell.stack.wire.ipc.quotas import UserQuotas
 
 _BACKLOG = 4096
 _BURST = 32

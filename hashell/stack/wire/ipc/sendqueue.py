@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from hashell.stack.wire.ipc.guests import Account
+from hashell.stack.wire.ipc.quotas import Account
 
 RETRY_SECONDS = 0.02
 _STALLED_SECONDS = 5.0

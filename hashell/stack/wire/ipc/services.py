@@ -13,8 +13,8 @@ import socket
 from pathlib import Path
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.frame import Credentials

@@ -9,10 +9,10 @@ import time
 
 from lxml import etree
 
-from hashell.model.alerts import Alert, AlertEvent, read_alerts
-from hashell.model.dates import from_epoch
-from hashell.model.document import CallOption
-from hashell.model.values import integer_of
+from hashell.model.cib.alerts import Alert, AlertEvent, read_alerts
+from hashell.model.cib.document import CallOption
+from hashell.model.values.dates import from_epoch
+from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.wire.cib.messages import command, output_of, registration, subscription

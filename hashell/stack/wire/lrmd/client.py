@@ -10,7 +10,7 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.model.operation import Operation
-from hashell.model.values import integer_of
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
 from hashell.stack.wire.lrmd.messages import (

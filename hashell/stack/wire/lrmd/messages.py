@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from lxml import etree
 
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.values import integer_of
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.text.xml_format import replace_invalid_xml
+from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 
 PROTOCOL_VERSION = "1.2"

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.xmltext import parse
+from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.services import trusted_servers

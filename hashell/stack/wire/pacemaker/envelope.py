@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.version import FEATURE_SET
+from hashell.model.cib.version import FEATURE_SET
 
 # Marks a low-priority scheduler request whose result is not needed yet. Pacemaker ignores the mark.
 UNHURRIED = "unhurried"

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits, check_unpacked
-from hashell.model.xmltext import compact
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, TextLimits, check_unpacked
+from hashell.model.text.xml_format import compact
 
 HEADER = struct.Struct("=i4xi4xi4xIIIB3x")
 MULTIPART_HEADER = struct.Struct("=i4xi4xi4xIIBxH4x")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, TextLimits
 from hashell.stack.wire.pacemaker.frame import (
     DEFAULT_BUFFER,
     MULTIPART,

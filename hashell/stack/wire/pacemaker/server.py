@@ -15,22 +15,22 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
-from hashell.model.foreigntext import (
+from hashell.model.cib.limits import MESSAGE_LEVELS, is_too_deep
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.untrusted_xml import (
     PRIVILEGED_XML_LIMITS,
     UNPRIVILEGED_XML_LIMITS,
     TextLimits,
     UntrustedXmlError,
     parse_untrusted,
 )
-from hashell.model.readable import MESSAGE_LEVELS, is_too_deep
 from hashell.settings import NodeSettings
 from hashell.stack.faults import SENDER, internal_error, is_refused, is_user_refused
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.ipc.connection_files import fallback_ipc_dir, offered_kind
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.ipc.guests import Account, UserQuotas
-from hashell.stack.wire.ipc.places import fallback_ipc_dir, offered_kind
+from hashell.stack.wire.ipc.quotas import Account, UserQuotas
 from hashell.stack.wire.ipc.sendqueue import DeferredMessage
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker import frame as pcmkframe

@@ -9,7 +9,7 @@ import pwd
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.ipc.guests import UserQuotas
+from hashell.stack.wire.ipc.quotas import UserQuotas
 
 
 def user_name(uid: int) -> str:

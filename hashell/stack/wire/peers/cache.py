@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hashell.stack.wire.peers.lives import RejoinTracker
+from hashell.stack.wire.peers.rejoin_tracker import RejoinTracker
 
 MEMBER = "member"
 LOST = "lost"

@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable
 
 from lxml import etree
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
-from hashell.model.readable import MESSAGE_LEVELS, is_too_deep
-from hashell.model.xmltext import compact
+from hashell.model.cib.limits import MESSAGE_LEVELS, is_too_deep
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
+from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.faults import internal_error, is_refused
 from hashell.stack.wire.corosync import cpg, quorum

@@ -9,9 +9,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.values import integer
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.wire.corosync import cmap

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 
 DEFAULT_KEY = Path("/etc/pacemaker/authkey")
 # The environment variable that overrides the key's path.

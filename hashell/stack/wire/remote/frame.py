@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import struct
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, TextLimits
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, TextLimits
 from hashell.stack.wire.pacemaker.frame import unpack
 
 MAGIC = 0xBADADBBD

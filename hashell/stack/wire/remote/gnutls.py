@@ -11,8 +11,8 @@ import functools
 from types import SimpleNamespace
 from typing import Any, ClassVar
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.remote.credentials import Certificates, CertificateUnusable, Credentials
 
 _LIBRARY = "libgnutls.so.30"

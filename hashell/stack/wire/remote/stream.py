@@ -12,9 +12,9 @@ from typing import Any, ClassVar, cast
 
 from lxml import etree
 
-from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
 from hashell.stack.wire.pacemaker.frame import text_of
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.frame import MessageReader, RemoteFrameError, encode

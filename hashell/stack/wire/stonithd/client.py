@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.values import integer_of
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient

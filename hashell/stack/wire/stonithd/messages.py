@@ -10,10 +10,10 @@ from enum import IntFlag
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.commandcodes import ExitCode
-from hashell.model.values import integer_of
-from hashell.model.xmltext import replace_invalid_xml
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import replace_invalid_xml
+from hashell.model.values.scalars import integer_of
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TYPE = "stonith-ng"

@@ -7,8 +7,8 @@ from enum import IntEnum
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
-from hashell.model.commandcodes import ExitCode
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agentcodes import ExecStatus
+from hashell.model.agent_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.executor.history import Resource

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.model.operation.history import AgentTraits
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd import effects as fx

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.document import CallOption
+from hashell.model.cib.document import CallOption
 from hashell.stack.crmd import effects as fx
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld

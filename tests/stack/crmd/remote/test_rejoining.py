@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.remote.remotecluster import CONNECTION, cluster, records, state
 

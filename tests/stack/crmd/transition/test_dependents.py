@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import SchedulerInputPreparer
-from hashell.model.document import empty_cib
+from hashell.model.cib.document import empty_cib
+from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.unfinished import AT_JOIN, mark_in_progress
 from hashell.stack.crmd.failover.scheduler_input import find_unsafe_starts

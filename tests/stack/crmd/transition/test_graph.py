@@ -7,7 +7,7 @@ import random
 import pytest
 from lxml import etree
 
-from hashell.model.scores import INFINITY
+from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.transition.graph import Action, Transition, unpack
 from hashell.stack.crmd.transition.throttle import Mode, Throttle
 

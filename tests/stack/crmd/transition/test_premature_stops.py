@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage import SchedulerInputPreparer
-from hashell.model.coverage.chains import find_reachable
-from hashell.model.document import copy_tree
+from hashell.model.cib.document import copy_tree
+from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.lease_policy.chains import find_reachable
 from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import unpack

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage import SchedulerInputPreparer
-from hashell.model.coverage.chains import find_reachable
+from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.lease_policy.chains import find_reachable
 from hashell.stack.crmd.transition.graph import Transition, unpack
 from hashell.stack.crmd.transition.promotions import find_pending_nodes, probe_first, unsafe_promotions
 from tests.simulation.policy import decide

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 from smallcib import DUMMY, NOW, history, meta, node_state, nvpair, operation, resource, unpacked
 
-from hashell.model.ids import base_name
+from hashell.model.values.ids import base_name
 from hashell.stack.pengine.kinds import INF, Role
 from hashell.stack.pengine.mergesort import merge_sort
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range

@@ -6,7 +6,7 @@ import asyncio
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.prepare import NoConfiguration
+from hashell.stack.supervisor.startup_checks import NoConfiguration
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:

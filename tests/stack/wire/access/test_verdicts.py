@@ -12,7 +12,7 @@ import pytest
 from lxml import etree
 
 import hashell.stack
-from hashell.model.acl import Place, Step, may_write
+from hashell.model.cib.acl import Place, Step, may_write
 from hashell.model.request.apply import OPERATIONS
 from hashell.settings import NodeSettings
 from hashell.stack.attrd.core import AttrdCore

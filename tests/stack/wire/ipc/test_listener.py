@@ -15,9 +15,9 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.wire.ipc import frame as qbframe
-from hashell.stack.wire.ipc import guests, listener
+from hashell.stack.wire.ipc import listener, quotas
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import UNPRIVILEGED_LIMITS, UserQuotas
+from hashell.stack.wire.ipc.quotas import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.ipc.server import IpcServer
 from tests.stack.wire.ipc.test_server import DEADLINE, answer, message, until
 from tests.stack.wire.strangers import knock
@@ -26,7 +26,7 @@ from tests.stack.wire.strangers import knock
 class House:
     """A server for which our own user is a guest."""
 
-    def __init__(self, refuse: int = 0, allowance: guests.QuotaLimits = UNPRIVILEGED_LIMITS) -> None:
+    def __init__(self, refuse: int = 0, allowance: quotas.QuotaLimits = UNPRIVILEGED_LIMITS) -> None:
         self.name = f"t-{uuid.uuid4().hex[:8]}"
         self.refuse = refuse
         self.guests = UserQuotas((), allowance)

@@ -15,13 +15,13 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.runtime import allow_many_files
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import sendqueue
 from hashell.stack.wire.ipc.client import IpcClient
-from hashell.stack.wire.ipc.guests import UNPRIVILEGED_LIMITS, UserQuotas
+from hashell.stack.wire.ipc.quotas import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker import server as pacemaker
 from hashell.stack.wire.pacemaker.client import PacemakerClient

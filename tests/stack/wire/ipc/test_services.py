@@ -11,7 +11,7 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor import prepare
+from hashell.stack.supervisor import startup_checks
 from hashell.stack.wire.corosync import clients
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
@@ -85,12 +85,12 @@ def test_a_node_that_finds_a_name_taken_says_by_whom(service: str, listen: bool)
     held: list[socket.socket] = []
     with process_of(EVE, lambda: bind([settings.ipc_name(service)], held, listen)) as pid:
         with pytest.raises(HashellError, match=f"process {pid} .* of user {EVE}.*kill {pid}"):
-            prepare.check_names(settings, with_membership=True)
+            startup_checks.check_names(settings, with_membership=True)
         if service in ("cmap", "quorum"):
             with pytest.raises(HashellError, match=f"process {pid} .* of user {EVE}"):
-                prepare.corosync_pid(settings)
-    prepare.check_names(settings, with_membership=True)
-    assert prepare.corosync_pid(settings) == 0
+                startup_checks.corosync_pid(settings)
+    startup_checks.check_names(settings, with_membership=True)
+    assert startup_checks.corosync_pid(settings) == 0
 
 
 @as_root
@@ -107,9 +107,9 @@ def test_a_ring_of_our_own_user_is_one() -> None:
     settings = _settings(user="")
     held: list[socket.socket] = []
     bind([settings.ipc_name("cmap")], held)
-    assert prepare.corosync_pid(settings) == os.getpid()
+    assert startup_checks.corosync_pid(settings) == os.getpid()
     with pytest.raises(HashellError, match=f"already served by process {os.getpid()}"):
-        prepare.check_names(settings, with_membership=True)
+        startup_checks.check_names(settings, with_membership=True)
     held[0].close()
 
 

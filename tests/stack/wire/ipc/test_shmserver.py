@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
+from hashell.stack.wire.ipc import connection_files as ipcplaces
 from hashell.stack.wire.ipc import frame as qbframe
-from hashell.stack.wire.ipc import places as ipcplaces
 from hashell.stack.wire.ipc import server as ipcserver
 from hashell.stack.wire.ipc import shmring
 from hashell.stack.wire.ipc import shmserver as ringserver

@@ -8,10 +8,10 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import PRIVILEGED_LIMITS, UserQuotas
+from hashell.stack.wire.ipc.quotas import PRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.frame import (

@@ -13,12 +13,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.guests import UserQuotas
+from hashell.stack.wire.ipc.quotas import UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.stack.wire.corosync import cpg, quorum
 from hashell.stack.wire.corosync.clients import CmapClient, CpgClient
 from hashell.stack.wire.peers import frame as cpgframe

@@ -12,8 +12,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
-from hashell.model.foreigntext import PRIVILEGED_XML_LIMITS
-from hashell.model.xmltext import compact, parse
+from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS
+from hashell.model.text.xml_format import compact, parse
 from hashell.stack.wire.remote import frame
 from hashell.stack.wire.remote.frame import MessageReader, RemoteFrameError
 from hashell.stack.wire.remote.messages import content_of, from_remote, to_remote, with_remote_header

@@ -11,7 +11,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import compact
+from hashell.model.text.xml_format import compact
 from hashell.stack.wire.remote import frame, gnutls, stream
 from hashell.stack.wire.remote.credentials import Certificates, Credentials
 from hashell.stack.wire.remote.gnutls import Tls, TlsSession

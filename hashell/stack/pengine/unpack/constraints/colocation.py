@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.scores import score
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
+from hashell.model.values.scores import score
 from hashell.stack.pengine.create.colocations import new_colocation
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.unpack.constraints.names import (
+from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
     expand_tags,

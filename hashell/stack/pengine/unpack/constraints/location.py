@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model import patterns
-from hashell.model.rules import Context, evaluate, substitute
-from hashell.model.scores import parse_score, score
+from hashell.model.values import patterns
+from hashell.model.values.rules import Context, evaluate, substitute
+from hashell.model.values.scores import parse_score, score
 from hashell.stack.pengine.kinds import ProbeMode, Role
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.queries import node_attribute
 from hashell.stack.pengine.state import Location, Resource, ScoredNode
-from hashell.stack.pengine.unpack.constraints.names import (
+from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
     expand_set_tags,

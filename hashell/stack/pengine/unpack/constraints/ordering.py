@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.scores import score
-from hashell.model.values import boolean, is_true, min_integer
+from hashell.model.values.scalars import boolean, is_true, min_integer
+from hashell.model.values.scores import score
 from hashell.stack.pengine.create.orderings import Operation, new_ordering, order_tasks
 from hashell.stack.pengine.create.singletons import pseudo_singleton
 from hashell.stack.pengine.kinds import OrderKind, Rel, Variant
 from hashell.stack.pengine.messages import config_error, config_warning
-from hashell.stack.pengine.unpack.constraints.names import (
+from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     expand_tags,
     find_sides,

@@ -12,7 +12,7 @@ from hashell.stack.pengine.kinds import INF, Role, TicketLoss
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.state import Resource, Ticket, TicketConstraint
-from hashell.stack.pengine.unpack.constraints.names import (
+from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
     expand_tags,

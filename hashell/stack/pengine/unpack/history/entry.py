@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.durations import history_interval
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import TransitionKey
-from hashell.model.values import integer
+from hashell.model.values.durations import history_interval
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.mergesort import merge_sort
 
 if TYPE_CHECKING:

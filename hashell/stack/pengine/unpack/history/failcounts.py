@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.model.durations import history_interval, interval_ms, ms_to_s
-from hashell.model.ids import base_name
-from hashell.model.scores import add_scores, parse_score
-from hashell.model.values import integer
+from hashell.model.values.durations import history_interval, interval_ms, ms_to_s
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
+from hashell.model.values.scores import add_scores, parse_score
 from hashell.stack.pengine.messages import config_warning
 from hashell.stack.pengine.unpack.history.entry import Entry
 

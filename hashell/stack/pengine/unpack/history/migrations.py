@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.stack.pengine.kinds import Role
 from hashell.stack.pengine.unpack.history.activity import add_running
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.durations import ms_to_s
-from hashell.model.ids import base_name
-from hashell.model.values import integer
+from hashell.model.values.durations import ms_to_s
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.ledger import Kind

@@ -6,18 +6,18 @@ from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.model.agentcodes import ExecStatus, OcfCode
-from hashell.model.durations import ms_to_s
+from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.operation import effective_rc
+from hashell.model.values.durations import ms_to_s
 from hashell.stack.pengine.create.actions import clear_failcount_op, rsc_op
 from hashell.stack.pengine.create.fencing import can_fence, fencing_op
 from hashell.stack.pengine.create.orderings import new_ordering
 from hashell.stack.pengine.kinds import INF, OnFail, Rel, Role, Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.messages import config_error, config_warning
-from hashell.stack.pengine.operations.configured import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.operations.digests import needs_address
-from hashell.stack.pengine.unpack.history.definitions import clear_failcount_if_changed, parameters_changed
+from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail, role_after_failure
+from hashell.stack.pengine.unpack.history.config_changes import clear_failcount_if_changed, parameters_changed
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.history.migrations import migrate_from_failure, migrate_to_failure, migrate_to_success
 from hashell.stack.pengine.unpack.locations import ban_everywhere, resource_location

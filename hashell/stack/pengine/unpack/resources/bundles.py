@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
-from hashell.model.values import boolean, min_integer
+from hashell.model.values.scalars import boolean, min_integer
 from hashell.stack.pengine.kinds import INF, ProbeMode
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.state import BundleData, Replica, Resource, ScoredNode

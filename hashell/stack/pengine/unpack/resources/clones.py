@@ -5,7 +5,7 @@ from __future__ import annotations
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.model.values import is_true, min_integer
+from hashell.model.values.scalars import is_true, min_integer
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.state import CloneData, Resource
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.model.values import boolean
+from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.state import GroupData, Resource
 
 if TYPE_CHECKING:

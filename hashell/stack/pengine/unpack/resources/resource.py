@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.durations import interval_ms
-from hashell.model.nvpairs import apply_blocks
-from hashell.model.rules import Context
-from hashell.model.scores import INFINITY, parse_score, score
-from hashell.model.values import is_true
+from hashell.model.values.durations import interval_ms
+from hashell.model.values.nvpairs import apply_blocks
+from hashell.model.values.rules import Context
+from hashell.model.values.scalars import is_true
+from hashell.model.values.scores import INFINITY, parse_score, score
 from hashell.stack.pengine.kinds import MultiplyActive, QuorumPolicy, Role, Variant, parse_role
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.parameters import agent_of, blocks_of, parameters

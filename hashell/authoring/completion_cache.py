@@ -1,0 +1,229 @@
+"""An in-memory cache of cluster data for completion and highlighting, refreshed in the background.
+
+Front ends read only this cache while the user types, so no key waits for a daemon, an agent or a disk. A separate
+thread fills it through a `Reader`.
+"""
+
+from __future__ import annotations
+
+import queue
+import threading
+from collections.abc import Callable, Mapping
+from typing import Any, Protocol
+
+from hashell.authoring.candidates import Candidate, candidates_from_config, templates
+from hashell.grammar.agents import AgentInfo, Parameter, find_similar_agent, resolve_agent_name
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.lines import Word
+from hashell.grammar.parse.parser import CrmParser
+from hashell.lightclass import dataclass
+
+_SECONDS = 5.0
+# Candidate kinds that commands can change, which are reloaded after each command.
+_CHANGING = ("changes", "files", "shadows", "templates", "sessions")
+_PRELOADED = ("agents", "shadows", "templates", "options")
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """The cluster's configuration and status summary. `problem` gives the reason if they are unavailable."""
+
+    config: Configuration | None = None
+    cluster: str = ""
+    dc: str = ""
+    quorum: bool = False
+    live: bool = False
+    nodes: int = 0
+    online: int = 0
+    problems: int = 0
+    problem: str = ""
+    notices: int = 0
+    unseen: str = ""  # nodes that may be serving while this partition has no quorum
+
+
+class Reader(Protocol):
+    """The blocking data source of the cache, used only by its background thread."""
+
+    def look(self) -> Snapshot:
+        """Read the CIB and the cluster status."""
+
+    def values(self, name: str, word: str) -> list[Candidate]:
+        """Return the candidates of a kind that requires reading the disk or running agents."""
+
+    def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
+        """Return an agent's metadata, or None if it is unknown."""
+
+    def close(self) -> None: ...
+
+
+class CompletionCache:
+    """A cache of the cluster snapshot, agent metadata and file names, for completion and highlighting.
+
+    `working` returns the working copy, if any. `open_reader` is called in the background thread.
+    """
+
+    def __init__(
+        self,
+        open_reader: Callable[[], Reader],
+        working: Callable[[], Configuration | None],
+        on_change: Callable[[bool], None] = lambda asked: None,
+    ) -> None:
+        self._open_reader, self._working = open_reader, working
+        self._on_change = on_change  # called in the thread, with True for requested data and False for a CIB refresh
+        self.snapshot = Snapshot()
+        self.version = 0  # incremented on each update, to invalidate earlier highlighting
+        self._empty = Configuration(_no_cib())
+        self._parser = CrmParser()
+        self._disk: dict[tuple[str, str], list[Candidate]] = {}
+        self._infos: dict[str, AgentInfo | None] = {}
+        self._asked: set[tuple[str, str]] = set()
+        self._jobs: queue.Queue[tuple[str, str] | None] = queue.Queue()
+        self._thread = threading.Thread(target=self._work, name="hashell-knowledge", daemon=True)
+
+    # -- for candidates ------------------------------------------------------------------------------------
+
+    @property
+    def agents(self) -> CompletionCache:
+        """The agent directory, which this cache implements itself."""
+        return self
+
+    @property
+    def config(self) -> Configuration:
+        """The working copy if there is one, otherwise the last CIB read."""
+        return self._working() or self.snapshot.config or self._empty
+
+    def values(self, name: str, word: str = "") -> list[Candidate]:
+        """Return the cached candidates of a kind, requesting them in the background if they are missing."""
+        found = candidates_from_config(self.config, name)
+        if found is not None:
+            return found
+        found = self._cached_candidates(name, word.rpartition("/")[0] if name == "files" else "")
+        return found + templates(self.config) if name == "agents" else found
+
+    def _cached_candidates(self, name: str, folder: str = "") -> list[Candidate]:
+        if (name, folder) not in self._disk:
+            self._ask(name, folder)
+        return self._disk.get((name, folder), [])
+
+    def types(self, standard: str, provider: str = "") -> list[str]:
+        prefix = f"{standard}:{provider}:" if provider else f"{standard}:"
+        return [c.text.removeprefix(prefix) for c in self._cached_candidates("agents") if c.text.startswith(prefix)]
+
+    def providers(self, agent: str) -> list[str]:
+        return [
+            c.text.split(":")[1]
+            for c in self._cached_candidates("agents")
+            if c.text.startswith("ocf:") and c.text.endswith(f":{agent}")
+        ]
+
+    def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
+        name = ":".join(filter(None, (standard, provider, agent)))
+        if name not in self._infos:
+            self._ask("info", name)
+        return self._infos.get(name)
+
+    def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
+        """Return None (unknown), because nodes are not queried for agents during typing."""
+        return None
+
+    def near(self, standard: str, agent: str) -> str:
+        return find_similar_agent(standard, agent, [candidate.text for candidate in self._cached_candidates("agents")])
+
+    def has_network(self, address: str) -> bool | None:
+        """Return None (unknown), because nodes are not queried for subnets during typing."""
+        return None
+
+    def owner_of(self, address: str) -> str:
+        return ""
+
+    # -- for highlighting ----------------------------------------------------------------------------------
+
+    def has(self, kind: str, name: str) -> bool | None:
+        config = self.config
+        if config is self._empty:
+            return None
+        if kind == "nodes":
+            return name in config.node_names()
+        if kind not in ("ids", "resources", "primitives", "groups"):
+            return None
+        element = config.find(name)
+        if element is None:
+            return False
+        wanted = {"primitives": ("primitive",), "groups": ("group",)}.get(kind)
+        return wanted is None or element.tag in wanted
+
+    def parse(self, words: list[Word]) -> Any:
+        return self._parser.parse_words(words)
+
+    def parameters(self, agent: str) -> Mapping[str, Parameter] | None:
+        if agent.startswith("@") or not self._disk.get(("agents", "")):
+            return None
+        found = self.info(*resolve_agent_name(self, agent))
+        return found.parameters if found is not None and not found.partial else None
+
+    def misspelt(self, agent: str) -> str:
+        """Return the closest match for an unknown agent name, or "" if the agent exists or nothing is similar."""
+        if agent.startswith("@") or not self._disk.get(("agents", "")):
+            return ""
+        standard, provider, kind = resolve_agent_name(self, agent)
+        name = ":".join(filter(None, (standard, provider, kind)))
+        unknown = self.info(standard, provider, kind) is None and name in self._infos
+        return self.near(standard, kind) if unknown else ""
+
+    # -- background refresh --------------------------------------------------------------------------------
+
+    def start(self) -> None:
+        self._thread.start()
+        for name in _PRELOADED:
+            self._ask(name, "")
+
+    def stop(self) -> None:
+        self._jobs.put(None)
+        self._thread.join(timeout=2.0)
+
+    def renew(self) -> None:
+        """Drop the data that a command may have changed, and reload the CIB."""
+        for key in [k for k in self._disk if k[0] in _CHANGING]:
+            self._asked.discard(key)
+            del self._disk[key]
+        self._jobs.put(("cib", ""))
+
+    def _ask(self, name: str, about: str) -> None:
+        if (name, about) not in self._asked:
+            self._asked.add((name, about))
+            self._jobs.put((name, about))
+
+    def _work(self) -> None:
+        reader = self._open_reader()
+        self.learn(reader, "cib")
+        while True:
+            try:
+                job = self._jobs.get(timeout=_SECONDS)
+            except queue.Empty:
+                job = ("cib", "")
+            if job is None:
+                break
+            try:
+                self.learn(reader, *job)
+            except Exception:  # noqa: BLE001, S112  # a failed lookup only means fewer completions
+                continue
+        reader.close()
+
+    def learn(self, reader: Reader, name: str, about: str = "") -> None:
+        """Read and cache one item: the `cib`, an agent's `info`, or the candidates of a kind."""
+        if name == "cib":
+            self.snapshot = reader.look()
+        elif name == "info":
+            standard, _, rest = about.partition(":")
+            provider, _, agent = rest.rpartition(":")
+            self._infos[about] = reader.info(standard, provider, agent)
+        else:
+            self._disk[name, about] = reader.values(name, f"{about}/" if about else "")
+        self.version += 1
+        self._on_change(name != "cib")
+
+
+def _no_cib() -> Any:
+    from lxml import etree
+
+    return etree.fromstring("<cib><configuration/></cib>")

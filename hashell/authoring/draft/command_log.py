@@ -1,0 +1,114 @@
+"""The log of a session's changes as equivalent hashell commands. It is displayed, so secrets are redacted."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
+
+from hashell.grammar.tree import Statement
+from hashell.lightclass import dataclass
+from hashell.model.secrets import HIDDEN, is_secret, redact_configuration, redact_secret_argument
+from hashell.model.values.dates import format_local_time
+
+COMMIT = "configure commit"
+DISCARD = "configure refresh force"
+ROLLBACK = "configure rollback"
+_NEXT = "\nhashell "
+
+
+@dataclass(frozen=True)
+class LoggedCommand:
+    """A logged command, which ran from `when` to `ended` (epoch seconds), with an optional remark."""
+
+    when: float
+    command: str
+    remark: str = ""
+    ended: float = 0.0
+
+
+def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -> Iterator[str]:
+    """Yield the log as a shell script in time order. `undone` holds the times of changes that were rolled back.
+
+    Those commands are commented out, and so are the rollbacks: on replay, they could undo another user's change.
+    """
+    ordered = sorted(done, key=lambda each: each.when)
+    gone = {_command_running_at(ordered, moment) for moment in undone}
+    for number, one in enumerate(ordered):
+        remarks = [one.remark] * bool(one.remark) + ["rolled back"] * (number in gone)
+        first, *rest = one.command.splitlines()
+        lines = [f"hashell {first}   # {', '.join([format_local_time(one.when), *remarks])}", *rest]
+        is_told_only = number in gone or one.command.startswith(ROLLBACK)
+        yield from (f"# {line}" for line in lines) if is_told_only else lines
+
+
+def _command_running_at(ordered: Sequence[LoggedCommand], moment: float) -> int:
+    """Return the index of the last command that was running at `moment`, or -1."""
+    return max((number for number, one in enumerate(ordered) if one.when <= moment <= one.ended), default=-1)
+
+
+def join_commands(done: Iterable[LoggedCommand]) -> str:
+    """Join logged commands into one shell script."""
+    return _NEXT.join(one.command for one in done)
+
+
+def group_by_commit(done: Iterable[LoggedCommand]) -> Iterator[LoggedCommand]:
+    """Yield one log entry per commit of a draft, and one for its uncommitted edits."""
+    drawn: list[LoggedCommand] = []
+    for one in done:
+        if one.command == COMMIT:
+            yield LoggedCommand(one.when, _atomic_script(drawn, is_committed=True), ended=one.ended)
+            drawn = []
+        else:
+            drawn.append(one)
+    if any(one.command != DISCARD for one in drawn):
+        yield LoggedCommand(drawn[-1].when, _atomic_script(drawn, is_committed=False))
+
+
+def _atomic_script(drawn: Sequence[LoggedCommand], *, is_committed: bool) -> str:
+    """Return a script that applies edits atomically. Several use a shadow CIB, or each would be its own commit."""
+    commands = join_commands(drawn).split(_NEXT)  # a resumed draft's entry holds several commands
+    last = max((number for number, command in enumerate(commands, 1) if command == DISCARD), default=0)
+    commands = commands[last:]
+    if len(commands) == 1 and is_committed:
+        return commands[0]
+    steps = ["cib new draft force", *(f"-c draft {command}" for command in commands)]
+    steps += ["cib commit draft"] * is_committed
+    return _NEXT.join([*(_chain_on_success(step) for step in steps[:-1]), steps[-1]])
+
+
+def _chain_on_success(step: str) -> str:
+    """Append `&&` to a command's first line, before any here-document."""
+    first, *read = step.splitlines()
+    return "\n".join([f"{first} &&", *read])
+
+
+def command_for_statements(statements: Sequence[Statement], replaces: bool) -> str:
+    """Return the redacted command that applies statements: `configure …` for one new object, else `load update`."""
+    texts = [
+        " ".join(shlex.quote(_redact_word(word.text)) for word in statement.words)
+        or redact_configuration(statement.source)
+        for statement in statements
+    ]
+    if len(texts) == 1 and not replaces:
+        return f"configure {texts[0]}"
+    return "configure load update - <<'.'\n" + "\n".join(texts) + "\n."
+
+
+def redact_command(command: str) -> str:
+    """Return a command with its secrets redacted, including values in the form `set NAME VALUE`."""
+    command = redact_secret_argument(command)
+    try:
+        words = shlex.split(command)
+    except ValueError:
+        return " ".join(map(_redact_word, command.split()))
+    shown = [_redact_word(word) for word in words]
+    for index in range(2, len(words) - 1):
+        name = words[index].rpartition(".")[2]
+        if words[index - 1] == "set" and is_secret(name) and words[0] != "corosync":
+            shown[index + 1] = HIDDEN
+    return command if shown == words else shlex.join(shown).replace(f"'{HIDDEN}'", HIDDEN)
+
+
+def _redact_word(word: str) -> str:
+    name, equals, _ = word.partition("=")
+    return f"{name}={HIDDEN}" if equals and is_secret(name) else redact_configuration(word)

@@ -1,0 +1,24 @@
+"""Conflicts between a draft and another user's commit, as diffs from which the user chooses."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from hashell.authoring.object_diff import changed_lines, statement_lines
+from hashell.grammar.configuration import Configuration
+from hashell.lightclass import dataclass
+
+
+@dataclass(frozen=True)
+class DraftConflict:
+    """A conflict on the object `name`. `lines` is the diff from the cluster's version (-) to the draft's (+)."""
+
+    name: str
+    lines: tuple[str, ...]
+
+
+def describe_conflict(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> DraftConflict:
+    """Return the conflict for an object, falling back to the descriptions in `clashes` if the crm text is equal."""
+    return DraftConflict(
+        name, tuple(changed_lines(statement_lines(theirs, name), statement_lines(mine, name)) or clashes)
+    )

@@ -1,0 +1,251 @@
+"""Field bindings, which read and write one form value in an object's XML and leave the rest untouched."""
+
+from __future__ import annotations
+
+import copy
+import shlex
+from collections.abc import Callable, Collection
+from typing import Protocol
+
+from lxml import etree
+
+from hashell.grammar.lines import quote_word
+from hashell.grammar.tree import CHILD_REF, detach
+from hashell.lightclass import dataclass
+from hashell.model.values.scores import score
+
+Element = etree._Element
+# The conventional order of a resource's child elements.
+_ORDER = ("instance_attributes", "meta_attributes", "utilization", "operations")
+
+
+class FieldBinding(Protocol):
+    """Reads and writes one field's value in an XML element. An empty value means unset."""
+
+    def read(self, element: Element) -> str: ...
+
+    def write(self, element: Element, value: str) -> None: ...
+
+
+@dataclass(frozen=True)
+class Attribute:
+    """A binding to an XML attribute of the object, or of a child element that is created on demand."""
+
+    name: str
+    inside: str = ""
+
+    def read(self, element: Element) -> str:
+        holder = element.find(self.inside) if self.inside else element
+        return holder.get(self.name, "") if holder is not None else ""
+
+    def write(self, element: Element, value: str) -> None:
+        holder = element.find(self.inside) if self.inside else element
+        if holder is None:
+            holder = etree.SubElement(element, self.inside)
+        if value:
+            holder.set(self.name, value)
+        else:
+            holder.attrib.pop(self.name, "")
+        if self.inside and not holder.attrib and not len(holder):
+            element.remove(holder)
+
+
+def own_sets(element: Element, tag: str) -> list[Element]:
+    """Return an object's attribute sets that have no rule or id-ref, highest precedence first."""
+    found = [s for s in element.findall(tag) if s.get("id-ref") is None and s.find("rule") is None]
+    found.reverse()
+    return sorted(found, key=lambda one: -score(one.get("score")))
+
+
+@dataclass(frozen=True)
+class Pair:
+    """A binding to an nvpair in an attribute set. `also` lists aliases of its name."""
+
+    tag: str
+    name: str
+    also: tuple[str, ...] = ()
+
+    def read(self, element: Element) -> str:
+        found = self._find(element)
+        return found.get("value", "") if found is not None else ""
+
+    def write(self, element: Element, value: str) -> None:
+        found = self._find(element)
+        if found is not None and value:
+            found.set("value", value)
+        elif found is not None:
+            _remove_and_prune(found)
+        elif value:
+            etree.SubElement(_set_for(element, self.tag), "nvpair", name=self.name, value=value)
+
+    def _find(self, element: Element) -> Element | None:
+        sets = [element] if element.tag == self.tag else own_sets(element, self.tag)
+        pairs = [pair for one in sets for pair in one.findall("nvpair") if pair.get("value") is not None]
+        return next((p for name in (self.name, *self.also) for p in pairs if p.get("name") == name), None)
+
+
+def _remove_and_prune(part: Element) -> None:
+    """Remove an nvpair or operation, and its parent element if that becomes empty."""
+    holder = part.getparent()
+    detach(part)
+    if holder is not None and holder.getparent() is not None and not len(holder):
+        detach(holder)
+
+
+def _set_for(element: Element, tag: str) -> Element:
+    """Return the attribute set for a new nvpair. If one must be created, it goes last so that it takes precedence."""
+    if element.tag == tag:
+        return element
+    own = own_sets(element, tag)
+    if own:
+        return own[0]
+    made = etree.Element(tag)
+    rank = _ORDER.index(tag) if tag in _ORDER else len(_ORDER)
+    before = [c for c in element if isinstance(c.tag, str) and c.tag in _ORDER[: rank + 1]]
+    element.insert(element.index(before[-1]) + 1 if before else 0, made)
+    return made
+
+
+def _parse_pairs(value: str) -> dict[str, str]:
+    """Parse `name=value name=value` into a dict."""
+    return {name: text for name, _, text in (word.partition("=") for word in shlex.split(value))}
+
+
+@dataclass(frozen=True)
+class OtherPairs:
+    """A binding to all nvpairs of a set type that have no field of their own, as `name=value name=value`."""
+
+    tag: str
+    known: Collection[str] = ()
+
+    def read(self, element: Element) -> str:
+        return " ".join(quote_word(f"{p.get('name')}={p.get('value')}") for p in self._pairs(element))
+
+    def write(self, element: Element, value: str) -> None:
+        wanted = _parse_pairs(value)
+        for pair in self._pairs(element):
+            if pair.get("name") not in wanted:
+                _remove_and_prune(pair)
+        for name, text in wanted.items():
+            Pair(self.tag, name).write(element, text)
+
+    def _pairs(self, element: Element) -> list[Element]:
+        sets = [element] if element.tag == self.tag else own_sets(element, self.tag)
+        pairs = [pair for one in sets for pair in one.findall("nvpair") if pair.get("value") is not None]
+        named = {pair.get("name"): pair for pair in reversed(pairs) if pair.get("name")}
+        return [pair for pair in pairs if named.get(pair.get("name")) is pair and pair.get("name") not in self.known]
+
+
+@dataclass(frozen=True)
+class Operation:
+    """A binding to an attribute of the operation `ident`, or of a new one created from `advised`.
+
+    Clearing an `essential` attribute, such as a monitor's interval, removes the operation.
+    """
+
+    name: str
+    attribute: str
+    ident: str = ""
+    advised: tuple[tuple[str, str], ...] = ()
+    essential: bool = False
+
+    def read(self, element: Element) -> str:
+        found = self._find(element)
+        return found.get(self.attribute, "") if found is not None else ""
+
+    def write(self, element: Element, value: str) -> None:
+        found = self._find(element)
+        if found is None and value:
+            found = etree.SubElement(self._list(element), "op", {"name": self.name, **dict(self.advised)})
+        if found is None:
+            return
+        if value:
+            found.set(self.attribute, value)
+        elif not self.essential:
+            found.attrib.pop(self.attribute, "")
+        else:
+            _remove_and_prune(found)
+
+    def _find(self, element: Element) -> Element | None:
+        role = dict(self.advised).get("role")
+        return next(
+            (
+                op
+                for op in element.findall("operations/op")
+                if op.get("name") == self.name
+                and op.get("id", "") == self.ident
+                and (self.ident or op.get("role") == role)
+            ),
+            None,
+        )
+
+    def _list(self, element: Element) -> Element:
+        own = next((o for o in element.findall("operations") if o.get("id-ref") is None), None)
+        return own if own is not None else etree.SubElement(element, "operations")
+
+
+@dataclass(frozen=True)
+class Members:
+    """A binding to the ordered member ids of a group, clone or bundle. `find` looks up a resource by id."""
+
+    find: Callable[[str], Element | None]
+
+    def read(self, element: Element) -> str:
+        return " ".join(c.get("id", "") for c in element if c.tag in ("primitive", "group", CHILD_REF))
+
+    def write(self, element: Element, value: str) -> None:
+        for child in [c for c in element if c.tag in ("primitive", "group", CHILD_REF)]:
+            element.remove(child)
+        for name in value.split():
+            found = self.find(name)
+            element.append(copy.deepcopy(found) if found is not None else etree.Element(CHILD_REF, id=name))
+
+
+@dataclass(frozen=True)
+class ChildAttributes:
+    """A binding to all attributes of the child `ident` of `inside` (a new child if empty), as `name=value` words."""
+
+    inside: str
+    tag: str
+    ident: str = ""
+
+    def read(self, element: Element) -> str:
+        found = self._find(element)
+        given = [] if found is None else [(str(name), str(value)) for name, value in found.items() if name != "id"]
+        return " ".join(quote_word(f"{name}={value}") for name, value in given)
+
+    def write(self, element: Element, value: str) -> None:
+        found = self._find(element)
+        if found is not None:
+            for name in [name for name in found.attrib if name != "id"]:
+                del found.attrib[name]
+        if not value and found is not None:
+            _remove_and_prune(found)
+        if not value:
+            return
+        if found is None:
+            holder = element.find(self.inside)
+            holder = holder if holder is not None else etree.SubElement(element, self.inside)
+            found = etree.SubElement(holder, self.tag)
+        for name, text in _parse_pairs(value).items():
+            found.set(name, text)
+
+    def _find(self, element: Element) -> Element | None:
+        found = element.findall(f"{self.inside}/{self.tag}") if self.ident else []
+        return next((one for one in found if one.get("id") == self.ident), None)
+
+
+@dataclass(frozen=True)
+class References:
+    """A binding to a list of id references, such as a tag's objects or a user's roles."""
+
+    tag: str
+
+    def read(self, element: Element) -> str:
+        return " ".join(child.get("id", "") for child in element.findall(self.tag))
+
+    def write(self, element: Element, value: str) -> None:
+        for child in element.findall(self.tag):
+            element.remove(child)
+        for name in value.split():
+            etree.SubElement(element, self.tag, id=name)

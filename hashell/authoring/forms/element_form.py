@@ -1,0 +1,108 @@
+"""The generic form for one configuration object. Content without a field is preserved."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+
+from lxml import etree
+
+from hashell.authoring.forms.bindings import Attribute, FieldBinding
+from hashell.authoring.forms.field import Field
+from hashell.authoring.forms.form import require_valid_values
+from hashell.grammar.cib import object_error, object_id
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.ids import IdStore, assign
+from hashell.grammar.render.clauses import Style
+from hashell.grammar.tree import SECTIONS
+from hashell.lightclass import dataclass
+
+Element = etree._Element
+
+
+@dataclass(frozen=True)
+class Slot:
+    """A form field and the binding that locates its value in the XML."""
+
+    field: Field
+    place: FieldBinding
+
+
+class ElementForm:
+    """A form that edits an XML element: an existing object, or the detached skeleton of a new one.
+
+    `keyword` is the object's crm statement keyword.
+    """
+
+    def __init__(
+        self,
+        config: Configuration,
+        element: Element,
+        keyword: str,
+        slots: Sequence[Slot],
+        *,
+        title: str,
+        about: str = "",
+    ) -> None:
+        self._config, self._element, self._keyword = config, element, keyword
+        self._slots = tuple(slots)
+        self.subject = object_id(element) if element.getparent() is not None else ""
+        self.title, self.about = title, about
+        self.fields = tuple(slot.field for slot in slots)
+        self.values: Mapping[str, str] = {slot.field.key: slot.place.read(element) for slot in slots}
+
+    def statement(self, values: Mapping[str, str]) -> str:
+        """Return the object's crm statement with the changed values applied. Raises HashellError if any is invalid."""
+        require_valid_values(self, values)
+        changed = [
+            s for s in self._slots if values.get(s.field.key, "") != self.values[s.field.key] and s.field.key in values
+        ]
+        if self.subject and not changed:
+            return self._config.text_of(self._element, self._style)
+        made = copy.deepcopy(self._element)
+        if not self.subject and "id" in self.values:
+            made.set("id", values.get("id") or self.fields[0].default)
+        if made.get("id") != self._element.get("id") and self._config.find(made.get("id", "")) is not None:
+            raise object_error(f"{made.get('id')} already exists", "choose another id")
+        for slot in changed:
+            slot.place.write(made, values[slot.field.key])
+        return self._text(made)
+
+    def _text(self, made: Element) -> str:
+        """Render a detached element as a statement, inside a temporary CIB because rendering depends on its section."""
+        root = etree.Element("cib", {str(name): str(value) for name, value in self._config.root.items()})
+        configuration = etree.SubElement(root, "configuration")
+        configuration.append(copy.deepcopy(self._config.section("nodes")))
+        section = SECTIONS[self._keyword][1]
+        holder = configuration if section == "configuration" else etree.SubElement(configuration, section)
+        holder.append(made)
+        assign(made, self._ids)
+        text = self._config.text_of(made, self._style)
+        self._ids.discard_tree(made)
+        return text
+
+    @cached_property
+    def _style(self) -> Style:
+        return self._config.style(reveal=True)
+
+    @cached_property
+    def _ids(self) -> IdStore:
+        """All ids in the configuration. Cached, because the statement is rebuilt on every key press."""
+        return self._config.ids()
+
+
+def free_id(config: Configuration, wanted: str) -> str:
+    """Return `wanted` if it is unused, otherwise with the first numeric suffix that makes it unique."""
+    names = (wanted, *(f"{wanted}-{number}" for number in range(2, 1000)))
+    return next((name for name in names if config.find(name) is None), wanted)
+
+
+def id_slot(proposed: str = "") -> Slot:
+    """Return the id field. A new object defaults to `proposed`; changing an existing object's id renames it."""
+    about = "the object's name in the cluster" if proposed else "changing the id also updates all references"
+    return Slot(Field("id", about, "", kind="id", required=not proposed, default=proposed), Attribute("id"))
+
+
+def description_slot() -> Slot:
+    return Slot(Field("description", "a free-text comment", "", first=False), Attribute("description"))

@@ -1,0 +1,320 @@
+"""`cluster init`: write corosync.conf and the authkey on all hosts of a new cluster, and start their nodes.
+
+All checks run before anything is written, and existing files are backed up.
+"""
+
+from __future__ import annotations
+
+import secrets
+import socket
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from hashell.atomicfile import write_atomically
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, last_line, local_hostname, parse_ssh_host, read_local_conf, this_host
+from hashell.deploy import node
+from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.local_cluster import LocalCluster, cluster_property
+from hashell.deploy.machines import scheduling_latency, sshkeys
+from hashell.deploy.machines.addresses import (
+    address_in_same_subnet,
+    check_address_free,
+    find_local_address,
+    is_local_address,
+)
+from hashell.deploy.machines.unit import NODE_SECONDS, START, enable_running, prepare
+from hashell.deploy.node import is_cluster_running
+from hashell.deploy.options import Options
+from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.ring import conffile
+from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.ring.quorumdevice import server_setup_step, strip_login
+from hashell.deploy.sbd import rollout
+from hashell.deploy.sbd.host_operations import disable_if_unconfigured
+from hashell.deploy.sbd.setup import Setup
+from hashell.deploy.snapshot import archive_cib_directory, back_up_file
+from hashell.lightclass import replace
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.decoding import encode_text
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.timing import SAFE_TOKEN_MS, totem_timing_lines
+from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
+from hashell.stack.supervisor.startup_checks import running_pid
+
+_KEY_BYTES = 256
+
+
+# -- checks ------------------------------------------------------------------------------------------------------
+
+
+def read_existing_cluster() -> CorosyncText | None:
+    """Return the corosync.conf of this host's current cluster, if any.
+
+    Raises HashellError if the user may not replace it.
+    """
+    settings = NodeSettings()
+    conffile.check_writable(settings)
+    return read_local_conf(settings)
+
+
+def check_stopped(old: CorosyncText | None) -> None:
+    """Raise HashellError if a cluster is running on this host; `old` is its corosync.conf."""
+    settings = NodeSettings()
+    if is_cluster_running(settings):
+        raise failed(
+            f"a cluster is already running on this host{f': {old.cluster}' if old is not None else ''}",
+            "`cluster stop` first, then `cluster init -y`; to add a host, run `cluster join -c HOST` on it"
+            if running_pid(settings)
+            else "to switch it to hashell without stopping resources: `cluster migrate --to hashell`",
+            reason="already-in-cluster",
+        )
+
+
+def own_addresses(options: Options) -> list[str]:
+    """Return this host's address on each link. Raises HashellError."""
+    return [find_local_address(word, ipv6=options.ipv6) for word in options.addresses or [""]]
+
+
+def is_already_created(old: CorosyncText, options: Options) -> bool:
+    """Return whether `old` already has the requested cluster name, local addresses and hosts."""
+    links = old.links().values()
+    known = {*old.names(), *(address for of_link in links for address in of_link.values())}
+    own = [of_link.get(local_hostname(), "") for of_link in links]
+    return (
+        old.cluster == options.cluster
+        and own == own_addresses(options)
+        and known.issuperset(parse_ssh_host(word).name for word in options.hosts)
+    )
+
+
+def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
+    """Return the requested hosts without duplicates or the local host, and ensure ssh access. Raises HashellError."""
+    found: dict[str, Host] = {}
+    for host in map(parse_ssh_host, options.hosts):
+        if host.name == local_hostname() or is_local_address(host.name):
+            note(tell, f"{host.name} is the local host, which is always included")
+            continue
+        try:
+            found.setdefault(socket.gethostbyname(host.name), host)
+        except OSError:
+            found.setdefault(host.name, host)
+    for host in found.values():
+        sshkeys.ensure_login(tell, host, terminal=options.terminal)
+    return list(found.values())
+
+
+def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
+    """Return each node's address on each link, given the local `addresses`.
+
+    `named` holds the resolved address of each of `hosts`, in order, as a fallback for the first link. Raises
+    HashellError if a host has no address in the network of another link.
+    """
+    links = []
+    for number, own in enumerate(addresses):
+        link = {local_hostname(): own}
+        for (name, address), host in zip(named.items(), hosts):
+            beside = address_in_same_subnet(own, host)
+            if not beside and number:
+                raise failed(
+                    f"{name} has no address in the network of {own}",
+                    "omit that link, or add an address in that network",
+                    reason="wrong-network",
+                )
+            link[name] = beside or address
+        links.append(link)
+    return links
+
+
+def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
+    """Return the node name and address of each host. Raises HashellError if one cannot become a node."""
+    nodes = {}
+    taken = {local_hostname(): "this host"}
+    for host in hosts:
+        result = host.run("hostname -s; command -v hashelld >/dev/null")
+        if result.returncode:
+            raise failed(
+                f"{host.name}: hashelld not found in the PATH of ssh sessions",
+                "install hashell there, or use --install",
+                reason="not-installed",
+            )
+        name = result.stdout.decode().strip() or host.name
+        if name in taken:
+            raise failed(
+                f"{host.name} has the same host name ({name}) as {taken[name]}; node names must be unique",
+                f"on {host.name}: hostnamectl set-hostname NAME",
+                reason="node-exists",
+            )
+        taken[name] = host.name
+        try:
+            family = socket.AF_INET6 if ipv6 else socket.AF_INET
+            nodes[name] = str(socket.getaddrinfo(host.name, None, family, socket.SOCK_DGRAM)[0][4][0])
+        except OSError as error:
+            raise failed(
+                f"cannot resolve {host.name}: {error.strerror}", "add it to /etc/hosts", reason="no-address"
+            ) from None
+        if (other := conffile.read_cluster_conf(host)) is not None:
+            raise failed(
+                f"{host.name} is in cluster {other.cluster} already",
+                f"remove it from that cluster first: cluster remove {name}",
+                reason="already-in-cluster",
+            )
+    return nodes
+
+
+def new_conf(tell: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
+    """Inspect this host and `hosts`, and return a corosync.conf for them. Raises HashellError."""
+    with ThreadPoolExecutor(max_workers=1) as beside:
+        watched = beside.submit(scheduling_latency.measure_latency, [this_host(), *hosts])
+        links = _links(own_addresses(options), _addresses_of(hosts, ipv6=options.ipv6), hosts)
+        if options.admin:
+            check_address_free(options.admin, links[0])
+    token, reason = scheduling_latency.choose_token_timeout(watched.result())
+    if not options.quiet:
+        note(tell, reason)
+    return CorosyncText(validate_conf(conf_text(links, options, token), bundled=True))
+
+
+def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: int = SAFE_TOKEN_MS) -> str:
+    """Render a corosync.conf from each node's address on each link. Raises HashellError."""
+    transport = options.transport or "knet"
+    text = CorosyncEditor(
+        generate_corosync_conf(options.cluster, links[0], transport, totem=totem_timing_lines(token_ms, len(links[0])))
+    )
+    if options.ipv6:
+        text.set("totem.ip_version", "ipv6")
+    for link in links[1:]:
+        text.add_link(link, {})
+    text.ensure_ping_times()
+    if options.device:
+        text.add_device(strip_login(options.device), options.heuristics)
+    return str(text)
+
+
+# -- creation ----------------------------------------------------------------------------------------------------
+
+
+def plan(
+    running: LocalCluster, options: Options, text: CorosyncText, hosts: Sequence[Host], disks: Setup | None
+) -> Plan:
+    """Return the plan that creates the cluster of `text`; `hosts` are the other hosts, `disks` is the SBD setup."""
+    here = this_host()
+    everybody = [here, *hosts]
+    started = "" if options.stage else ", and start its node"
+    start_others = "; then cluster start --all" if hosts else ""
+    return Plan(
+        everybody,
+        title=f"cluster {text.cluster} of {', '.join(text.names())}:",
+        new=everybody,
+        preparations=[
+            *([_key_exchange_step(hosts)] if hosts and sshkeys.need_exchange(hosts[0], hosts) else []),
+            *(_host_preparation_step(host, options) for host in everybody),
+            *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
+        ],
+        steps=[
+            *([server_setup_step(everybody, options.device, text.cluster)] if options.device else []),
+            Step(f"write {here.settings.authkey} and {here.settings.corosync_conf} here", partial(_write, here, text)),
+            *(
+                Step(f"write them on {host.name}{started}", partial(_set_up_peer, host, text, options))
+                for host in hosts
+            ),
+            Step("", partial(_announce, text, options)),
+            *([] if options.stage else [Step("start the cluster here", partial(first_start, running, options))]),
+            *([] if disks is None or options.stage else [rollout.step(running, everybody, disks)]),
+            *([note_step(f"next: cluster init cluster, which starts it here{start_others}")] if options.stage else []),
+        ],
+    )
+
+
+def _key_exchange_step(hosts: Sequence[Host]) -> Step:
+    names = [local_hostname(), *(host.name for host in hosts)]
+    return Step(
+        f"exchange root's ssh keys between {', '.join(names)}",
+        lambda tell: sshkeys.exchange(tell, names, hosts[0], hosts),
+    )
+
+
+def _host_preparation_step(host: Host, options: Options) -> Step:
+    return Step(
+        f"create the cluster user and systemd unit on {host.name}, if missing", lambda tell: prepare(tell, host)
+    )
+
+
+def _write(here: Host, text: CorosyncText, _tell: ProgressCallback) -> None:
+    back_up_file(here.settings.corosync_conf)
+    archive_cib_directory(here)
+    ensure_authkey(here.settings)
+    write_atomically(here.settings.corosync_conf, str(text), mode=0o644)
+
+
+def ensure_authkey(settings: NodeSettings) -> bytes:
+    """Return the Corosync authkey, generating one if the existing key is missing, too short or not private."""
+    path = settings.authkey
+    try:
+        key, mode = path.read_bytes(), path.stat().st_mode
+    except OSError:
+        key, mode = b"", 0
+    if len(key) < MIN_KEY or mode & 0o077:
+        back_up_file(path)
+        key = secrets.token_bytes(_KEY_BYTES)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, key, mode=0o400)
+    return key
+
+
+def _set_up_peer(host: Host, text: CorosyncText, options: Options, tell: ProgressCallback) -> None:
+    """Copy the authkey and corosync.conf to another host and, unless only one stage is run, start its node."""
+    archive_cib_directory(host)
+    host.write(host.settings.authkey, ensure_authkey(host.settings), 0o400)
+    host.write(host.settings.corosync_conf, encode_text(str(text)))
+    if options.stage:
+        return
+    result = replace(host, seconds=NODE_SECONDS).run(START)
+    if result.returncode:
+        raise failed(
+            f"{host.name}: hashelld did not start: {last_line(result.stderr)}",
+            f"check on that host: journalctl, {host.settings.log_dir}",
+            reason="service-start-failed",
+        )
+    if not options.quiet:
+        note(tell, f"{host.name} is started")
+    enable_running(tell, host)
+
+
+def _announce(text: CorosyncText, options: Options, tell: ProgressCallback) -> None:
+    if not options.quiet:
+        nodes = ", ".join(f"{name} ({address})" for name, address in text.links()[0].items())
+        note(tell, f"cluster {text.cluster} of {nodes}")
+    if text.is_open():
+        warn(
+            tell,
+            f"transport {options.transport} has no encryption: any host on the cluster network can disrupt the cluster",
+            "omit -t to encrypt cluster traffic",
+        )
+
+
+def first_start(running: LocalCluster, options: Options, tell: ProgressCallback) -> ExitCode:
+    """Start and enable the local node, and set the initial properties of a new cluster."""
+    node.start(tell)
+    code = running.settle()
+    enable_running(tell, this_host())
+    if cluster_property(running, "stonith-enabled") is None:
+        running.configure("property stonith-enabled=false\nrsc_defaults resource-stickiness=1 migration-threshold=3\n")
+        if not options.disks:
+            note(
+                tell,
+                "fencing is off until a device is defined: configure primitive … stonith:…, "
+                "then configure property stonith-enabled=true",
+            )
+    if options.admin:
+        running.configure(admin_ip_statement(options.admin))
+    return code
+
+
+def admin_ip_statement(address: str) -> str:
+    """Return the crm statement that defines the administration virtual IP."""
+    return f"primitive admin-ip IPaddr2 params ip={address} op monitor interval=10s\n"

@@ -1,0 +1,412 @@
+"""`cluster join`: add this host to an existing cluster.
+
+Before anything is written, it checks the target cluster, ssh access to every node, that this host is not in another
+cluster, and that its name and address are unused.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from hashell.atomicfile import write_atomically
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, last_line, local_hostname, map_hosts, parse_ssh_host, read_local_conf, this_host
+from hashell.deploy import node
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.lock import lock_node_list
+from hashell.deploy.machines import sshkeys
+from hashell.deploy.machines.addresses import find_local_address, is_local_address, is_reachable
+from hashell.deploy.machines.unit import enable_running, prepare
+from hashell.deploy.node import is_cluster_running
+from hashell.deploy.options import Options
+from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.ring import certificates, conffile
+from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.sbd import host_operations as sbdmachine
+from hashell.deploy.sbd import rollout
+from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
+from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
+from hashell.deploy.snapshot import archive_cib_directory, back_up_file
+from hashell.lightclass import dataclass, replace
+from hashell.model.cib.secret_references import required_secrets
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.decoding import encode_text
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.localfiles import read_text
+
+_RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
+_PACEMAKER = "pgrep -x pacemakerd >/dev/null"  # hashell's daemons are named hashelld
+_ONLINE_SECONDS = 120.0
+_POLL_SECONDS = 0.5
+_STATUS = "hashell corosync status --output-as=json"
+_VOTES = f"if command -v hashell >/dev/null; then {_STATUS}; else corosync-quorumtool -s; fi"
+# Matches the output of corosync-quorumtool.
+_VOTE = re.compile(r"^(expected|total) votes: *(\d+)", re.MULTILINE | re.IGNORECASE)
+
+
+@dataclass(frozen=True)
+class JoinTarget:
+    """The cluster to join, and this host's role in it."""
+
+    contact: Host
+    text: CorosyncText  # the cluster's corosync.conf
+    addresses: Sequence[str]  # this host's address on each link
+    disks: Setup | None  # SBD setup for this host
+    voter: bool = False  # join as a voter, without a resource manager
+    apart: bool = False  # root's ssh keys still have to be exchanged
+
+    @property
+    def was_in(self) -> bool:
+        return local_hostname() in self.text.names()
+
+    @property
+    def others(self) -> list[Host]:
+        return [Host(name, self.contact.settings) for name in self.text.names() if name != local_hostname()]
+
+    def new_conf(self) -> str:
+        """Return the cluster's corosync.conf with this host added. Raises HashellError."""
+        text = CorosyncEditor(str(self.text))
+        if not self.was_in:
+            text.add_node(local_hostname(), self.addresses[0], self.addresses[1:], only_ring=self.voter)
+        return validate_conf(str(text), bundled=True)
+
+    def is_done(self, running: LocalCluster) -> bool:
+        """Return whether this host is already an online member with the same corosync.conf."""
+        settings, new = NodeSettings(), self.new_conf()
+        try:
+            same = read_text(settings.corosync_conf) == new and settings.authkey.exists()
+        except OSError:
+            return False
+        return same and self.was_in and is_cluster_running(settings) and (self.voter or running.is_online())
+
+
+# -- checks ------------------------------------------------------------------------------------------------------
+
+
+def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
+    """Inspect the target cluster and this host. Raises HashellError if the host cannot join."""
+    conffile.check_writable(NodeSettings())
+    contact = parse_ssh_host(options.contact)
+    if contact.name in (local_hostname(), "localhost"):
+        raise failed(
+            f"{contact.name} is the local host",
+            "specify a node of the cluster to join: -c HOST",
+            reason="local-node-named",
+        )
+    sshkeys.ensure_login(tell, contact, terminal=options.terminal)
+    text = _cluster_of(contact, options.name)
+    _check_own_state(text, contact)
+    if options.voter and contact.run(_PACEMAKER).returncode == 0:
+        raise failed(
+            f"cannot join as a voter: {contact.name} runs Pacemaker, which would wait for the voter and start no "
+            "resources",
+            "use a quorum device instead: cluster init qdevice --qnetd-hostname HOST",
+            reason="unsupported-on-pacemaker",
+        )
+    addresses = _own_addresses(text, options)
+    disks = None if options.voter else setup_for_joining_host(contact, this_host())
+    found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
+    return replace(found, apart=sshkeys.need_exchange(contact, found.others))
+
+
+def _cluster_of(contact: Host, name: str) -> CorosyncText:
+    """Fetch corosync.conf from `contact`. Raises HashellError if its cluster cannot be joined."""
+    text = conffile.read_cluster_conf(contact)
+    if text is None:
+        raise failed(
+            f"{contact.name} is not in a cluster",
+            "create one there (cluster init), or specify another host: -c HOST",
+            reason="not-in-cluster",
+        )
+    if name and text.cluster != name:
+        raise failed(
+            f"{contact.name} is in cluster {text.cluster}, not in {name}",
+            f"join without -n, or name a node of {name}: -c HOST",
+            reason="different-cluster",
+        )
+    voters = text.voters()
+    if contact.name in {*voters, *(of_link.get(name) for of_link in text.links().values() for name in voters)}:
+        others = [name for name in text.names() if name not in voters]
+        raise failed(
+            f"{contact.name} is only a voter in cluster {text.cluster} and has no CIB",
+            f"specify a full node: cluster join -c {others[0] if others else 'HOST'}",
+            reason="wrong-node-type",
+        )
+    if contact.run(_RUNS).returncode:
+        raise failed(
+            f"cluster {text.cluster} is not running on {contact.name}",
+            "start it there first (cluster start), or name a node where it runs: -c HOST",
+            reason="cluster-not-running",
+        )
+    return text
+
+
+def _check_own_state(text: CorosyncText, contact: Host) -> None:
+    """Raise HashellError if this host belongs to another cluster."""
+    settings = NodeSettings()
+    own = read_local_conf(settings)
+    if own is None:
+        if is_cluster_running(settings):
+            raise failed("a cluster is already running on this host", "`cluster stop` first", reason="cluster-running")
+        return
+    me = local_hostname()
+    if own.cluster != text.cluster:
+        raise failed(
+            f"this host is in cluster {own.cluster}, but {contact.name} is in {text.cluster}",
+            f"remove it first: cluster remove -F {me}",
+            reason="different-cluster",
+        )
+    if me not in text.names() and is_cluster_running(settings):
+        raise failed(
+            f"this host runs a separate cluster named {own.cluster} and is not in the node list of {contact.name}",
+            f"remove it first: cluster remove -F {me}",
+            reason="different-cluster",
+        )
+
+
+def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
+    """Return this host's address on each link. Raises HashellError."""
+    links = text.links()
+    me = local_hostname()
+    wanted = [find_local_address(word) for word in options.addresses]
+    if me in text.names():
+        listed = [of_link[me] for of_link in links.values() if me in of_link]
+        if not all(map(is_local_address, listed)) or (wanted and wanted != listed):
+            raise failed(
+                f"the cluster has a node {me} already, with address {' '.join(listed)}",
+                f"remove that node first (cluster remove {me}), or change this host's name",
+                reason="node-exists",
+            )
+        return listed
+    # Default to the source address of the route to any one node on each link.
+    addresses = wanted or [find_local_address(towards=next(iter(of_link.values()))) for of_link in links.values()]
+    if len(addresses) != len(links):
+        raise failed(
+            f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i specifies {len(addresses)}",
+            f"cluster join -c HOST{' -i ADDRESS' * len(links)}",
+            reason="conflicting-arguments",
+        )
+    return addresses
+
+
+def _check_reachable(joining: JoinTarget) -> None:
+    """Raise HashellError if a local address cannot reach any node on its link."""
+    for own, (number, of_link) in zip(joining.addresses, joining.text.links().items()):
+        there = [address for name, address in of_link.items() if name != local_hostname()]
+        if there and not any(is_reachable(address, own) for address in there):
+            raise failed(
+                f"cannot reach any node on link {number} ({', '.join(there)}) from {own}",
+                "specify another address with -i ADDRESS, or use -F to try anyway",
+                reason="wrong-network",
+            )
+
+
+# -- joining -----------------------------------------------------------------------------------------------------
+
+
+def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
+    """Return the plan that adds this host to the cluster. Raises HashellError."""
+    here, others, new = this_host(), joining.others, joining.new_conf()
+    settings, ran = here.settings, is_cluster_running(here.settings)
+    names = ", ".join(host.name for host in others)
+    ways = f"exchange root's ssh keys between {here.name} and {names}"
+    old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
+    kept = ", keeping a backup" if settings.corosync_conf.exists() else ""
+    told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and reload it"
+    role = ", as a voter" if joining.voter else ""
+    before_sbd = sbdmachine.read_config(here) if joining.disks is not None else None
+    steps = [
+        Step(
+            f"set aside {settings.cib_dir}, the configuration of a former cluster" if old else "",
+            lambda _: None if ran else archive_cib_directory(here),
+        ),
+        Step(
+            f"write {settings.authkey} and {settings.corosync_conf} here{kept}",
+            lambda _: _install_cluster_files(joining, new),
+        ),
+        # Needed even if this node is already listed: an interrupted join may have updated only some nodes.
+        Step(told, lambda _: _update_peers(joining, new, force=options.force), partial(_undo_peer_update, joining)),
+        Step("start the cluster here", partial(_start, running, joining)),
+    ]
+    if joining.disks is not None and before_sbd is not None:
+        equip = partial(rollout.install_joining, here, joining.disks)
+        steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.restore_config, here, before_sbd)))
+        steps.append(Step("", lambda _: rollout.adjust_to_node_count(running, [*others, here])))
+    steps[1:1] = _plan_secrets(joining)
+    return Plan(
+        [here, *others],
+        steps,
+        f"add {here.name} ({' '.join(joining.addresses)}) to cluster {joining.text.cluster} of {names}{role}:",
+        [
+            *([Step(ways, lambda tell: _exchange_ssh_keys(tell, joining))] if joining.apart else []),
+            Step("", lambda tell: prepare(tell, here)),
+            Step("", lambda tell: sbdmachine.disable_if_unconfigured(tell, here)),
+        ],
+        new=[] if ran else [here],
+    )
+
+
+def _plan_secrets(joining: JoinTarget) -> list[Step]:
+    """Return the step that fetches the secrets. A voter runs no agents, so it gets none."""
+    if joining.voter:
+        return []
+    members = [host for host in joining.others if host.name not in joining.text.voters()]
+    for member in (joining.contact, *members):
+        try:
+            cib = fetch_cib(member)
+        except HashellError:
+            continue  # a voter, or a node that has never run
+        return plan_provisioning(cib, required_secrets(cib), members, this_host())
+    return []
+
+
+def join(tell: ProgressCallback, running: LocalCluster, options: Options, joining: JoinTarget) -> ExitCode:
+    """Join the cluster while holding the node list lock. Raises HashellError.
+
+    corosync.conf is fetched again, because other nodes may have joined since the checks.
+    """
+    if joining.apart:
+        _exchange_ssh_keys(tell, joining)
+    if not options.force:
+        _check_reachable(joining)
+    here = this_host()
+    nodes = [here if name == here.name else Host(name, here.settings) for name in joining.text.names()]
+    with lock_node_list(tell, nodes):
+        now = replace(joining, text=_cluster_of(joining.contact, options.name), apart=False)
+        # The contact may have been named by an address.
+        called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
+        origin = next((name for name in now.text.names() if name in called), now.contact.name)
+        conffile.check_current(now.new_conf(), origin, now.others)
+        return execute_plan(plan(running, options, now), tell)
+
+
+def _exchange_ssh_keys(tell: ProgressCallback, joining: JoinTarget) -> None:
+    sshkeys.exchange(tell, [local_hostname(), *(host.name for host in joining.others)], joining.contact)
+
+
+def _install_cluster_files(joining: JoinTarget, conf: str) -> None:
+    """Install the cluster's authkey, certificates and corosync.conf locally, backing up the old key and file."""
+    contact, here = joining.contact, this_host()
+    path = Path(joining.text.value("totem.keyfile", str(here.settings.authkey)))
+    key = contact.run(f"cat -- {shlex.quote(str(path))}")
+    if key.returncode and not joining.text.is_open() and not joining.text.get("totem.key"):
+        raise failed(
+            f"{contact.name}: {path}: {last_line(key.stderr).rpartition(': ')[2]}",
+            "cluster traffic is encrypted, so the key is required",
+            reason="cannot-read",
+        )
+    back_up_file(here.settings.corosync_conf)
+    certificates.copy_bundle(contact, here)
+    if key.returncode == 0 and not (path.exists() and path.read_bytes() == key.stdout):
+        back_up_file(path)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, key.stdout, mode=0o400)
+    here.settings.corosync_conf.parent.mkdir(parents=True, exist_ok=True)
+    write_atomically(here.settings.corosync_conf, conf, mode=0o644)
+
+
+def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
+    """Write the new corosync.conf to the other nodes and reload it.
+
+    They then expect this host's vote, so its node must start immediately.
+    """
+    map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
+    if not force:
+        _check_votes(joining.contact, CorosyncText(conf))
+    conffile.reload(joining.contact)
+
+
+def _check_votes(contact: Host, text: CorosyncText) -> None:
+    """Raise HashellError if the other nodes would lose quorum until this node has started.
+
+    `text` is their new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
+    """
+    said = contact.run(_VOTES).stdout.decode(errors="replace")
+    votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
+    expected, total = votes.get("expected", 0), votes.get("total", 0)
+    if not expected or text.get("quorum.two_node") == ["1"] or text.get("quorum.device.model"):
+        return
+    after = int(text.value("quorum.expected_votes", "0")) or sum(
+        int(node.get("quorum_votes", "1")) for node in text.nodes()
+    )
+    if expected // 2 < total <= after // 2:
+        raise failed(
+            f"only {total} of {after - 1} votes are present: the cluster would lose quorum until this node has started",
+            "first start the nodes that are down, or remove them (cluster remove NODE); -F joins anyway",
+            reason="quorum-at-risk",
+        )
+
+
+def _parse_ring_status(said: str) -> dict[str, Any]:
+    """Parse the JSON output of `corosync status`; return {} if it is not a JSON object."""
+    try:
+        found = json.loads(said)
+    except ValueError:
+        return {}
+    return found if isinstance(found, dict) else {}
+
+
+def _remove_from_peer_configs(joining: JoinTarget) -> None:
+    """Remove this host from the other nodes' corosync.conf, unless it has become a member.
+
+    This restores the expected votes before the local node is stopped, which can take minutes.
+    """
+    ring = _parse_ring_status(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
+    members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
+    if members and local_hostname() not in members and not joining.was_in:
+        map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
+        conffile.reload(joining.contact)
+
+
+def _undo_peer_update(joining: JoinTarget) -> None:
+    """Reload the restored corosync.conf on the other nodes, and delete this node from the CIB if it was new."""
+    try:
+        conffile.reload(joining.contact)
+    finally:
+        if not joining.was_in:
+            joining.contact.run(f"hashell -F node delete {shlex.quote(local_hostname())}")
+
+
+def _start(running: LocalCluster, joining: JoinTarget, tell: ProgressCallback) -> ExitCode:
+    try:
+        if not is_cluster_running(NodeSettings()):
+            node.start(tell)
+        code = ExitCode.OK if joining.voter else settle(tell, running)
+    except BaseException:
+        with suppress(HashellError):  # the rollback follows and reports its own failures
+            _remove_from_peer_configs(joining)
+        raise
+    enable_running(tell, this_host())
+    only = " as a voter, which runs no resources" if joining.voter else ""
+    note(tell, f"{local_hostname()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
+    return code
+
+
+def settle(tell: ProgressCallback, running: LocalCluster) -> ExitCode:
+    """Wait until this node is online and the cluster is idle. Raises HashellError."""
+    deadline = time.monotonic() + _ONLINE_SECONDS
+    code = running.settle()
+    if running.is_online():
+        return code
+    note(tell, "waiting for the other nodes")
+    while not running.is_online():
+        if time.monotonic() > deadline:
+            raise failed(
+                f"{local_hostname()} is not online after {_ONLINE_SECONDS:.0f} s",
+                "`corosync status` shows whether the other nodes are reachable",
+                reason="node-not-online",
+            )
+        time.sleep(_POLL_SECONDS)
+    return running.settle()

@@ -1,0 +1,94 @@
+"""The plan for one node of a rolling operation: move resources away, stop, change and rejoin.
+
+Each step inspects the host and does only what remains, so the same steps finish an interrupted change. A failed change
+is rolled back.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Protocol
+
+from hashell.client.hosts import Host
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.migration import cib_markers, stacks
+from hashell.deploy.migration.health_checks import MonitoredCluster, wait_drained, wait_online
+from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.stacks import Stack
+from hashell.deploy.plan import Plan, Step
+from hashell.model.rolling_markers import RollingMarker
+
+
+class NodeOperation(Protocol):
+    """The change that a rolling operation applies to each host while its node is stopped."""
+
+    what: str  # description for the user
+
+    def after(self, host: Host) -> Stack:
+        """Return the stack that runs the node after the change."""
+
+    def before(self, host: Host) -> Stack:
+        """Return the stack that runs the node after a rollback."""
+
+    def is_done(self, host: Host) -> bool:
+        """Return whether the node is running with the change applied. Raises HashellError."""
+
+    def prepare(self, host: Host, tell: ProgressCallback) -> None:
+        """Do the preparation that is safe while the node is running. Raises HashellError."""
+
+    def do(self, host: Host, tell: ProgressCallback) -> None:
+        """Stop, change and start the node. Must be safe to repeat. Raises HashellError."""
+
+    def undo(self, host: Host) -> None:
+        """Roll back a complete or partial `do`. Raises HashellError."""
+
+
+def plan(cluster: MonitoredCluster, host: Host, work: NodeOperation, ordered: RollingJob) -> Plan:
+    """Return the plan that changes one node, first moving its resources away unless maintenance mode is used."""
+    name, standby = host.name, ordered.standby
+    turn = RollingMarker(name, ordered.work, ordered.by)
+    come_back = partial(_end_standby, cluster, name)
+    leave = Step("its services move to other nodes", partial(_drain_node, cluster, host, work, turn), come_back)
+    change = Step(
+        f"it stops, {work.what}, and it starts again",
+        partial(_change, cluster, host, work),
+        partial(_roll_back, cluster, host, work),
+    )
+    # An interrupted run may have left the node in standby, even if this run does not use standby.
+    end = Step("services may run on it again" if standby else "", lambda _: come_back())
+    return Plan(
+        [], [leave, change, end] if standby else [change, end], f"{name}:", [Step("", partial(work.prepare, host))]
+    )
+
+
+def _drain_node(
+    cluster: MonitoredCluster, host: Host, work: NodeOperation, turn: RollingMarker, tell: ProgressCallback
+) -> None:
+    """Put the node in standby and wait for its resources to move, unless it is stopped or already changed."""
+    if stacks.query_units(host).stack is None or work.is_done(host):
+        return
+    name = host.name
+    if cluster.movable(name):
+        note(tell, f"{name}: its services move to other nodes")
+    cluster.ask(lambda one: one.change(lambda cib: cib_markers.set_standby(cib, turn)))
+    wait_drained(cluster, name)
+
+
+def _end_standby(cluster: MonitoredCluster, name: str) -> None:
+    cluster.settle()
+    cluster.ask(lambda one: one.change(lambda cib: cib_markers.end_standby(cib, name)))
+
+
+def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: ProgressCallback) -> None:
+    if not work.is_done(host):
+        note(tell, f"{host.name}: the node stops; {work.what}")
+        work.do(host, tell)
+    wait_online(cluster, host.name)
+
+
+def _roll_back(cluster: MonitoredCluster, host: Host, work: NodeOperation) -> None:
+    """Roll back the change and wait for the node to rejoin, unless the node is still untouched."""
+    if work.before(host) is not work.after(host) and stacks.query_units(host).runs_exclusively(work.before(host)):
+        return
+    work.undo(host)
+    wait_online(cluster, host.name)

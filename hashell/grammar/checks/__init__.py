@@ -1,0 +1,1 @@
+"""Validation of a configuration or configuration file before it is committed."""

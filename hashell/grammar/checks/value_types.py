@@ -1,0 +1,101 @@
+"""Value types and their validators, for options, agent parameters and form fields."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+import shlex
+from collections.abc import Callable, Mapping
+
+from hashell.lightclass import dataclass
+from hashell.model.options.cluster import Option
+from hashell.model.values.dates import from_epoch, parse_date
+from hashell.model.values.durations import milliseconds, parse_interval
+from hashell.model.values.scalars import boolean
+
+_FORMER_ROLES = {"master": "promoted", "slave": "unpromoted"}
+
+
+@dataclass(frozen=True, slots=True)
+class ValueType:
+    """A value type: `test` validates a value, and `wanted` describes the valid values to the user."""
+
+    test: Callable[[str], bool]
+    wanted: str
+
+
+def one_of(*words: str) -> ValueType:
+    """Return a type that accepts the given words case-insensitively, including legacy role names."""
+    lowered = {word.lower() for word in words}
+    return ValueType(
+        lambda value: _FORMER_ROLES.get(value.lower(), value.lower()) in lowered,
+        f"expected {', '.join(words[:-1])} or {words[-1]}" if len(words) > 1 else f"expected {words[0]}",
+    )
+
+
+def _is_address(value: str) -> bool:
+    try:
+        ipaddress.ip_address(value)
+    except ValueError:
+        return False
+    return True
+
+
+def _is_netmask(value: str) -> bool:
+    """Return whether the value is a prefix length or a dotted IPv4 netmask such as 255.255.255.0."""
+    if value.isdecimal():
+        return int(value) <= 128
+    try:
+        ipaddress.ip_network(f"0.0.0.0/{value}")
+    except ValueError:
+        return False
+    return True
+
+
+def _is_port(value: str) -> bool:
+    return value.isascii() and value.isdecimal() and 0 < int(value) < 65536
+
+
+def _are_pairs(value: str) -> bool:
+    try:
+        return all(re.match(r"[^\s=]+=", word) for word in shlex.split(value))
+    except ValueError:  # unbalanced quote
+        return False
+
+
+_WHOLE = re.compile(r"\s*[+-]?\d+\s*", re.ASCII)
+_INFINITE = ("INFINITY", "+INFINITY", "-INFINITY")
+_ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
+# Numbers that agents accept: fractions, time or size units, hexadecimal, and lists of these.
+_NUMBER = (
+    r"(0x[0-9a-f]+|[+-]?(\d+(\.\d*)?|\.\d+)\s*"
+    r"(us|ms|s|secs?|seconds?|m|min|mins|minutes?|h|hours?|d|days?|w|weeks?|b|[kmgt]i?b?|%)?|[+-]?inf(inity)?)"
+)
+_NUMBERS = re.compile(rf"\s*{_NUMBER}([\s,;:/-]+{_NUMBER})*\s*", re.ASCII | re.IGNORECASE)
+
+ANYTHING = ValueType(lambda value: True, "")
+# Types by name. Types that are not listed accept any value.
+KINDS: Mapping[str, ValueType] = {
+    "boolean": ValueType(lambda value: boolean(value) is not None, "expected true or false"),
+    "interval": ValueType(lambda value: parse_interval(value) is not None, "expected a duration such as 10s or 2min"),
+    "timeout": ValueType(lambda value: milliseconds(value) is not None, "expected a duration such as 30s or 2min"),
+    "integer": ValueType(lambda value: _WHOLE.fullmatch(value) is not None, "expected an integer"),
+    "score": ValueType(
+        lambda value: value in _INFINITE or _WHOLE.fullmatch(value) is not None, "expected an integer or INFINITY"
+    ),
+    "date": ValueType(
+        lambda value: parse_date(value, from_epoch(0, 0)) is not None, "expected a date such as 2026-01-31 02:00:00"
+    ),
+    "id": ValueType(lambda value: _ID.match(value) is not None, "expected a letter, then letters, digits, _ . -"),
+    "ip": ValueType(_is_address, "expected an IP address such as 192.0.2.9"),
+    "netmask": ValueType(_is_netmask, "expected a prefix length such as 24"),
+    "port": ValueType(_is_port, "expected a number from 1 to 65535"),
+    "pairs": ValueType(_are_pairs, "expected space-separated name=value pairs"),
+    "number": ValueType(lambda value: _NUMBERS.fullmatch(value) is not None, "the agent expects an integer"),
+    "flag": ValueType(lambda value: boolean(value) is not None, "the agent expects true or false"),
+}
+
+
+def type_of(option: Option) -> ValueType:
+    """Return the value type of a cluster, resource or operation option."""
+    return one_of(*option.choices) if option.choices else KINDS.get(option.kind, ANYTHING)

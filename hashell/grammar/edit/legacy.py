@@ -1,0 +1,192 @@
+"""Conversion of Pacemaker 1.x and 2.0 syntax in statements to the current form, with a note for each change."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from copy import deepcopy
+
+from lxml import etree
+
+from hashell.grammar.cib import Cib
+from hashell.grammar.diagnostics import LegacyConverted, LegacyDropped
+from hashell.grammar.edit.defaults import LEGACY_ROLES, statement_error
+from hashell.grammar.tree import DEFAULT_SET_IDS, Statement, detach
+from hashell.lightclass import replace
+from hashell.model.diagnostics import Place
+from hashell.model.options.cluster import PROPERTIES
+
+Element = etree._Element
+
+_RENAMED_META = {"master-max": "promoted-max", "master-node-max": "promoted-node-max"}
+_RENAMED_PROPERTIES = {
+    "crmd-finalization-timeout": "join-finalization-timeout",
+    "crmd-integration-timeout": "join-integration-timeout",
+    "crmd-transition-delay": "transition-delay",
+    "transition-idle-timeout": "cluster-delay",
+}
+_MOVED_PROPERTIES = {
+    "default-action-timeout": ("op_defaults", "timeout"),
+    "default-migration-threshold": ("rsc_defaults", "migration-threshold"),
+    "default-resource-stickiness": ("rsc_defaults", "resource-stickiness"),
+    "is-managed-default": ("rsc_defaults", "is-managed"),
+}
+#: Properties whose function is lost, with the remedy.
+_REMOVED_PROPERTIES = {
+    "default-resource-failure-stickiness": "set migration-threshold in rsc_defaults",
+    "notification-agent": "define an alert instead",
+    "notification-recipient": "define an alert with this recipient instead",
+    "remove-after-stop": "it has no replacement",
+}
+_OLD_STACKS = ("heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman")
+
+
+def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]:
+    """Return converted copies of the statements, and add the notes to `cib`. Raises HashellError.
+
+    Call it inside `cib.attempt()`: a stored copy of a converted property is removed. Converting twice changes nothing.
+    """
+    converted = [replace(statement, element=deepcopy(statement.element)) for statement in statements]
+    for statement in list(converted):
+        if statement.keyword == "property":
+            for pair in statement.element.findall("nvpair[@name][@value]"):
+                _convert_property(cib, statement, pair, converted)
+        if statement.keyword == "ms" and cib.schema_version >= (4, 0):
+            _convert_master(cib, statement)
+        if cib.schema_version >= (3, 1):
+            _convert_limits(cib, statement)
+        if not cib.has_legacy_roles:
+            _convert_roles(cib, statement)
+    return converted
+
+
+def _locate(statement: Statement, text: str) -> Place | None:
+    return next((word.place for word in statement.words if text in word.text), statement.place)
+
+
+def _note(cib: Cib, statement: Statement, old: str, outcome: str) -> None:
+    message = f"{statement.id or statement.keyword}: {old} {outcome}"
+    cib.notes.append(LegacyConverted(place=_locate(statement, old), message=message))
+
+
+def _is_unconditional(block: Element) -> bool:
+    return block.get("id-ref") is None and block.find("rule") is None
+
+
+def _find_pairs(blocks: Iterable[Element], name: str) -> list[Element]:
+    return [pair for block in blocks for pair in block.iterchildren("nvpair") if pair.get("name") == name]
+
+
+def _set_pair(block: Element, name: str, value: str) -> None:
+    for pair in _find_pairs([block], name) or [etree.SubElement(block, "nvpair", name=name)]:
+        pair.set("value", value)
+
+
+def _rename(cib: Cib, statement: Statement, pair: Element, name: str) -> None:
+    old = pair.get("name", "")
+    if _find_pairs(pair.iterancestors(), name):
+        detach(pair)
+        _note(cib, statement, old, f"is left out, because {name} overrides it")
+    else:
+        pair.set("name", name)
+        _note(cib, statement, old, f"is converted to {name}")
+
+
+def _convert_master(cib: Cib, statement: Statement) -> None:
+    element = statement.element
+    statement.keyword = element.tag = "clone"
+    block = next(filter(_is_unconditional, element.iterchildren("meta_attributes")), None)
+    if block is None:
+        block = etree.Element("meta_attributes")
+        element.insert(0, block)
+    _set_pair(block, "promotable", "true")
+    _note(cib, statement, "ms", "is converted to a clone with promotable=true")
+
+
+def _convert_limits(cib: Cib, statement: Statement) -> None:
+    for block in statement.element.iter("meta_attributes"):
+        for pair in block.findall("nvpair"):
+            if name := _RENAMED_META.get(pair.get("name", "").replace("_", "-")):
+                _rename(cib, statement, pair, name)
+    for container in statement.element.iterchildren("docker", "podman") if cib.schema_version >= (4, 0) else ():
+        if "masters" in container.attrib and "promoted-max" not in container.attrib:
+            container.set("promoted-max", container.attrib.pop("masters", ""))
+            _note(cib, statement, "masters", "is converted to promoted-max")
+
+
+def _convert_roles(cib: Cib, statement: Statement) -> None:
+    replaced: dict[str, str] = {}
+
+    def convert(role: str) -> str:
+        new = LEGACY_ROLES.get(role.capitalize())
+        return replaced.setdefault(role, new) if new else role
+
+    for element in statement.element.iter(etree.Element):
+        for name in ("role", "rsc-role", "with-rsc-role"):
+            if role := element.get(name):
+                element.set(name, convert(role))
+    for pair in _find_pairs(statement.element.iter("meta_attributes"), "target-role"):
+        if role := pair.get("value"):
+            pair.set("value", convert(role))
+    if statement.keyword == "monitor":
+        resource, colon, role = statement.element.get("target", "").partition(":")
+        statement.element.set("target", resource + colon + convert(role))
+    for old, new in replaced.items():
+        _note(cib, statement, old, f"is converted to {new}")
+
+
+def _convert_property(cib: Cib, statement: Statement, pair: Element, statements: list[Statement]) -> None:
+    typed, value = pair.get("name", ""), pair.get("value", "")
+    name = typed.replace("_", "-")
+    stored = _find_pairs(filter(_is_unconditional, cib.section("crm_config")), typed)
+    if (name, value) == ("stonith-action", "poweroff"):
+        pair.set("value", "off")
+        _note(cib, statement, f"{typed}=poweroff", "is converted to off")
+    if name in _RENAMED_PROPERTIES or (name != typed and name in PROPERTIES):
+        _rename(cib, statement, pair, _RENAMED_PROPERTIES.get(name, name))
+    elif name in _MOVED_PROPERTIES:
+        is_new = all(each.get("value") != value for each in stored)
+        _move_to_defaults(cib, statement, pair, statements, overwrite=is_new)
+    elif name in _REMOVED_PROPERTIES:
+        detach(pair)
+        cib.notes.append(LegacyDropped(place=_locate(statement, typed), name=typed, hint=_REMOVED_PROPERTIES[name]))
+    elif name == "expected-quorum-votes":
+        detach(pair)
+        _note(cib, statement, typed, "is left out, because corosync.conf defines the votes")
+    elif name == "cluster-infrastructure" and value in _OLD_STACKS:
+        detach(pair)
+        stored = [each for each in stored if each.get("value") in _OLD_STACKS]
+        _note(cib, statement, f"{typed}={value}", "is left out, because the cluster sets this property itself")
+    else:
+        return
+    for each in stored:
+        detach(each)
+
+
+def _move_to_defaults(
+    cib: Cib, statement: Statement, pair: Element, statements: list[Statement], *, overwrite: bool
+) -> None:
+    """Move a property into a defaults statement, which is added to `statements` if they have none.
+
+    A default in the same input takes precedence. So does a stored one, unless `overwrite` is set.
+    """
+    typed, value = pair.get("name", ""), pair.get("value", "")
+    section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]
+    if not _is_unconditional(statement.element):
+        raise statement_error(statement, f"cannot convert {typed} under a rule", f"set {name} in {section} instead")
+    detach(pair)
+    given = [each.element for each in statements if each.keyword == section and _is_unconditional(each.element)]
+    stored = list(filter(_is_unconditional, cib.configuration.iterfind(f"{section}/meta_attributes")))
+    explicit = [each.element for each in statements if each.element in given and not each.is_derived]
+    if _find_pairs(explicit if overwrite else explicit + stored, name):
+        _note(cib, statement, typed, f"is left out, because {section} {name} overrides it")
+        return
+    if given:
+        block = given[0]
+    else:
+        if stored:
+            block = deepcopy(next((each for each in stored if _find_pairs([each], name)), stored[0]))
+        else:
+            block = etree.Element("meta_attributes", id=cib.ids().new(DEFAULT_SET_IDS[section]))
+        statements.append(Statement(section, block.get("id", ""), block, place=statement.place, is_derived=True))
+    _set_pair(block, name, value)
+    _note(cib, statement, typed, f"is converted to {section} {name}={value}")

@@ -1,0 +1,1 @@
+"""Parser for the crm configure language: statement text to XML elements."""

@@ -1,0 +1,1 @@
+"""Rendering and formatting of crm configure statements."""

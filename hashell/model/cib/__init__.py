@@ -1,0 +1,1 @@
+"""The CIB document: sections, versions, digests, patchsets, merging and access control."""

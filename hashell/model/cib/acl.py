@@ -1,0 +1,215 @@
+"""Evaluation of ACLs for reading and changing the CIB (docs/reference/daemons.md 2.8).
+
+Each permission flags the elements that its XPath selects, and flags accumulate. A check walks from an element to the
+root. The first level with a relevant flag decides, and deny takes precedence. Without one, access is denied.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.model.cib.document import copy_tree, nodes_matching
+from hashell.model.cib.patchset import find_path
+from hashell.model.query import CibQuery
+from hashell.model.text.xml_format import replace_invalid_xml
+from hashell.model.values.scalars import is_true
+
+# Users who are exempt from ACLs.
+SUPERUSERS = ("root", "hacluster")
+
+Flags = dict[etree._Element, tuple[str, ...]]
+
+
+class Step(NamedTuple):
+    """One step of a CIB path: a tag, optionally filtered by the attribute `key`. A value of None matches all."""
+
+    tag: str
+    key: str = ""
+    value: str | None = None
+
+
+# A path from the CIB root; the empty path is the root itself.
+Place = tuple[Step, ...]
+
+
+def is_enabled(crm_config: etree._Element) -> bool:
+    """Return whether the enable-acl property is true, or can become true through a rule."""
+    return any(map(is_true, CibQuery(crm_config).options().possible("enable-acl")))
+
+
+def applies_to(cib: etree._Element, user: str | None) -> bool:
+    """Return whether requests from `user` are subject to ACLs."""
+    if not user or user in SUPERUSERS:
+        return False
+    crm_config = cib.find("configuration/crm_config")
+    return crm_config is not None and is_enabled(crm_config)
+
+
+def permissions(cib: etree._Element, user: str, groups: Sequence[str]) -> list[tuple[str, str]]:
+    """Return (kind, XPath) for each of the user's permissions, in document order with roles expanded."""
+    acls = cib.find("configuration/acls")
+    result: list[tuple[str, str]] = []
+    if acls is None:
+        return result
+    for holder in acls.iterchildren(etree.Element):
+        name = holder.get("name") or holder.get("id", "")
+        if (holder.tag == "acl_target" and name == user) or (holder.tag == "acl_group" and name in groups):
+            result.extend(_entries(acls, holder))
+    return result
+
+
+def _entries(acls: etree._Element, holder: etree._Element, *, roles: bool = True) -> list[tuple[str, str]]:
+    """Return the permissions of a user or group and its roles. Nested roles are ignored, since they could loop."""
+    result: list[tuple[str, str]] = []
+    for child in holder.iterchildren(etree.Element):
+        if child.tag == "role" and roles:
+            wanted = child.get("id")
+            role = next((r for r in acls.iterchildren("acl_role") if r.get("id") == wanted), None)
+            if role is not None:
+                result.extend(_entries(acls, role, roles=False))
+        elif child.tag == "acl_permission" and child.get("kind") in ("read", "write", "deny"):
+            result.append((child.get("kind", ""), _expression(child)))
+    return result
+
+
+def _expression(permission: etree._Element) -> str:
+    if permission.get("xpath"):
+        return permission.get("xpath", "")
+    tag = permission.get("object-type") or "*"
+    reference, attribute = permission.get("reference"), permission.get("attribute")
+    parts = ([f"@id='{reference}'"] if reference else []) + ([f"@{attribute}"] if attribute else [])
+    return f"//{tag}" + (f"[{' and '.join(parts)}]" if parts else "")
+
+
+def _flags(cib: etree._Element, entries: Sequence[tuple[str, str]]) -> Flags:
+    flags: Flags = {}
+    for kind, expression in entries:
+        try:
+            matches = nodes_matching(cib, expression)
+        except ValueError:
+            continue
+        for match in matches:
+            flags[match] = (*flags.get(match, ()), kind)
+    return flags
+
+
+def _is_allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags | None = None) -> bool:
+    node: etree._Element | None = element
+    while node is not None:
+        own = flags.get(node, ())
+        if "deny" in own:
+            return False
+        if "write" in own or mode in own or (mode == "create" and fresh is not None and node in fresh):
+            return True
+        node = node.getparent()
+    return False
+
+
+def filter_readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._Element | None:
+    """Return a copy of the CIB reduced to the parts that the user may read, or None if there are none."""
+    copy = copy_tree(cib)
+    flags = _flags(copy, permissions(cib, user, groups))
+    for element in [e for e, own in flags.items() if "deny" in own]:
+        parent = element.getparent()
+        if parent is None:
+            return None
+        parent.remove(element)
+    return copy if _purge(copy, flags) else None
+
+
+def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
+    """Return whether the user may read the entire CIB."""
+    flags = _flags(cib, permissions(cib, user, groups))
+    return _is_allowed(cib, "read", flags) and not any("deny" in own for own in flags.values())
+
+
+def _purge(element: etree._Element, flags: Flags) -> bool:
+    """Reduce an element to its readable parts; False when there are none."""
+    own = flags.get(element, ())
+    if "read" in own or "write" in own:
+        return True
+    kept = False
+    for child in list(element):
+        if isinstance(child.tag, str) and _purge(child, flags):
+            kept = True
+        else:
+            element.remove(child)
+    if kept:
+        for name in [n for n in element.attrib if n != "id"]:
+            del element.attrib[name]
+    return kept
+
+
+def may_change(
+    old: etree._Element, new: etree._Element, found: Sequence[etree._Element], user: str, groups: Sequence[str]
+) -> bool:
+    """Return whether the user may make all the changes (patchset `<change>` elements) from `old` to `new`.
+
+    Permissions are taken from `old`, so that a request cannot grant the permission that it needs.
+    """
+    entries = permissions(old, user, groups)
+    old_flags, new_flags = _flags(old, entries), _flags(new, entries)
+    for change in found:
+        operation, path = change.get("operation", ""), change.get("path", "")
+        if operation == "delete":
+            target = find_path(old, path)
+            if target is not None and not _is_allowed(target, "write", old_flags):
+                return False
+        elif operation == "create":
+            position = change.get("position", "")
+            parent = find_path(new, path)
+            if parent is None or not position.isdigit() or int(position) >= len(parent):
+                return False
+            if not _may_create(parent[int(position)], new_flags):
+                return False
+        else:
+            target = find_path(new, path)
+            if target is None or not _is_allowed(target, "write", new_flags):
+                return False
+            # A permission may match on the changed attribute, so renaming an element must not gain access to it.
+            former = find_path(old, path)
+            if former is not None and not _is_allowed(former, "write", old_flags):
+                return False
+    return True
+
+
+def _may_create(element: etree._Element, flags: Flags) -> bool:
+    if not isinstance(element.tag, str):
+        return True
+    scaffolding = set(element.attrib) <= {"id"} and not any(a.tag == "acls" for a in element.iterancestors())
+    if (not scaffolding or "deny" in flags.get(element, ())) and not _is_allowed(element, "write", flags):
+        return False
+    return all(_may_create(child, flags) for child in element)
+
+
+def may_write(cib: etree._Element, user: str, groups: Sequence[str], place: Place) -> bool:
+    """Return whether the user may write the elements at a CIB path, whether or not they exist yet.
+
+    Used when a daemon acts for a user with its own privileges. If a step matches several elements, all must be
+    writable.
+    """
+    copy = copy_tree(cib)
+    found = [copy]
+    for step in place:
+        found = [child for parent in found for child in _step(parent, step)]
+    flags = _flags(copy, permissions(cib, user, groups))
+    return all(_is_allowed(element, "write", flags) for element in found)
+
+
+def _step(parent: etree._Element, step: Step) -> list[etree._Element]:
+    wanted = step.value
+    same = str.lower if step.key == "uname" else str
+    here = [
+        child
+        for child in parent.iterchildren(step.tag)
+        if not step.key or wanted is None or same(child.get(step.key, "")) == same(wanted)
+    ]
+    if here:
+        return here
+    made = etree.SubElement(parent, step.tag)
+    if step.key and wanted is not None:
+        made.set(step.key, replace_invalid_xml(wanted))
+    return [made]

@@ -1,0 +1,26 @@
+"""MD5 digests for comparing CIB copies and operation histories between nodes.
+
+Version 1 is used for the signature of cib.xml and for operation digests, version 2 for patchsets and comparison with
+the DC (docs/reference/daemons.md 2.1). The format dictates MD5; it is not a security measure.
+"""
+
+from __future__ import annotations
+
+import hashlib
+
+from lxml import etree
+
+from hashell.model.text.xml_format import compact
+
+#: Attributes that say who made a change and when; replicas may differ in them.
+VOLATILE = frozenset({"crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"})
+
+
+def digest_v1(element: etree._Element) -> str:
+    """On-disk and operation digest: MD5 of a space, the compact text and a newline, as 32 hex digits."""
+    return hashlib.md5(f" {compact(element)}\n".encode(), usedforsecurity=False).hexdigest()
+
+
+def digest_v2(element: etree._Element) -> str:
+    """Replication digest: MD5 of the compact text without the volatile attributes, as 32 hex digits."""
+    return hashlib.md5(compact(element, VOLATILE).encode(), usedforsecurity=False).hexdigest()

@@ -1,0 +1,129 @@
+"""Determines for each resource whether the fencing lease covers it, or why it must wait for fencing."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import dataclass, field
+from hashell.model.cib.node_kinds import NodeKind, remote_nodes
+from hashell.model.lease_policy.agents import Trait, trait_of
+from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.overrides import Overrides
+from hashell.model.lease_policy.preconditions import allows_leases
+from hashell.model.query import CibQuery
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+
+class ObstacleReason(StrEnum):
+    """The reason why a chain of resources must wait for fencing."""
+
+    DATA = "data"
+    PROMOTABLE = "promotable"
+    BUNDLE = "bundle"
+    NAMESPACE = "namespace"
+    UNKNOWN = "unknown"
+    REQUIRES = "requires"
+    REFUSED = "refused"
+    NO_ADDRESS = "no-address"
+    REMOTE = "remote"
+    UNFENCING = "unfencing"
+
+
+@dataclass(frozen=True)
+class Obstacle:
+    """Why a resource must wait for fencing, and the resource that causes it (itself, or one in its chain)."""
+
+    why: ObstacleReason
+    id: str
+
+
+@dataclass(frozen=True)
+class Coverage:
+    """The lease coverage of uncloned primitives, by id. Fence devices are omitted, as they never wait for fencing."""
+
+    covered: dict[str, str] = field(default_factory=dict)  # resource -> its virtual IP resource
+    waiting: dict[str, Obstacle] = field(default_factory=dict)
+    beneath: set[str] = field(default_factory=set)  # cloned primitives that a covered resource depends on
+
+
+def coverage_of(cib: _Element) -> Coverage:
+    """Compute the lease coverage of a CIB. It is empty if a cluster option rules out leases."""
+    found = Coverage()
+    configuration = cib.find("configuration")
+    if configuration is None or not allows_leases(configuration.find("crm_config")):
+        return found
+    of_all = _find_global_obstacle(configuration)
+    chains, overrides = Chains(configuration), Overrides(configuration)
+    for members, clones in chains.all():
+        members = [id for id in members if not chains.query.is_fence_device(chains.primitives[id])]
+        obstacle, addresses = (of_all, []) if of_all else _assess_chain(chains, overrides, [*members, *clones])
+        address = next((id for id in addresses if id not in chains.cloned), "")
+        for id in members:
+            if obstacle is None and address:
+                found.covered[id] = address
+            else:
+                found.waiting[id] = obstacle or Obstacle(ObstacleReason.NO_ADDRESS, id)
+        if obstacle is None and address:
+            found.beneath.update(clones)
+    return found
+
+
+def find_covered(cib: _Element) -> dict[str, str]:
+    """Map each primitive that may fail over on the lease alone to its virtual IP resource."""
+    return coverage_of(cib).covered
+
+
+def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
+    """Return the most serious obstacle to lease coverage among the resources, if any, and their virtual IPs."""
+    obstacles, addresses = [], []
+    for id in ids:
+        element = chains.primitives[id]
+        trait = trait_of(chains.query.agent(element))
+        if trait is Trait.ADDRESS:
+            addresses.append(id)
+        clone = chains.cloned.get(id)
+        if clone is not None and chains.query.is_promotable(clone):
+            why: ObstacleReason | None = ObstacleReason.PROMOTABLE
+        elif trait is Trait.ADDRESS and overrides.has_namespace(element):
+            why = ObstacleReason.NAMESPACE
+        else:
+            why = _obstacle(element, trait, overrides.requires(element), overrides.lease(element))
+        if why is not None:
+            obstacles.append(Obstacle(why, id))
+    order = list(ObstacleReason)
+    return min(obstacles, key=lambda each: order.index(each.why), default=None), addresses
+
+
+def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[str]) -> ObstacleReason | None:
+    """Return why a resource must wait for fencing, or None.
+
+    lease: its `fencing-lease` values. They can vouch for an unknown agent, but never for a stateful one.
+    """
+    if trait is Trait.DATA:
+        return ObstacleReason.DATA
+    if element.tag == "bundle":
+        return ObstacleReason.BUNDLE
+    if requires and not requires <= {"quorum", "nothing"}:
+        return ObstacleReason.REQUIRES
+    if lease and lease != {"yes"}:
+        return ObstacleReason.REFUSED
+    return ObstacleReason.UNKNOWN if trait is Trait.UNKNOWN and not requires and not lease else None
+
+
+def _find_global_obstacle(configuration: _Element) -> Obstacle | None:
+    """Return an obstacle that makes all resources wait for fencing, or None.
+
+    With unfencing or Pacemaker Remote, nodes may need fencing for reasons that only the scheduler can see.
+    """
+    for node in remote_nodes(configuration):
+        if node.kind is not NodeKind.BUNDLE:  # a bundle node delays only its own resources
+            return Obstacle(ObstacleReason.REMOTE, node.name)
+    for pair in configuration.iter("nvpair"):
+        if pair.get("name") in ("provides", "requires") and pair.get("value") == "unfencing":
+            query = CibQuery(configuration)
+            users = (each for each in query.primitives() if pair in query.meta(each).sources())
+            return Obstacle(ObstacleReason.UNFENCING, next(users, pair).get("id", ""))
+    return None

@@ -1,0 +1,78 @@
+"""Conservative estimate of the nodes that the scheduler will consider unclean.
+
+It is needed before the scheduler runs (docs/reference/scheduler-model.md 10.2). A node that is not reported here is
+never unclean in the scheduler.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
+from lxml import etree
+
+from hashell.model.values.scalars import boolean, integer
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_FENCES = etree.XPath(
+    "boolean(configuration//*[@on-fail='fence' or @loss-policy='fence' or (@name='on-fail' and @value='fence')])"
+)
+_RECORDS = "status/node_state/lrm/lrm_resources/lrm_resource/lrm_rsc_op"
+_FAILED = (
+    "[not((not(@op-status) or @op-status='0' or @op-status='-1')"
+    " and (not(@rc-code) or @rc-code='0' or @rc-code='193'))]/ancestor::node_state"
+)
+_ANY_FAILED = etree.XPath(f"{_RECORDS}{_FAILED}")
+_STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
+
+
+def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
+    """Return the ids of the nodes that may be unclean, including those without a node_state.
+
+    strict: any failure can cause fencing (see `any_failure_fences`).
+    """
+    states = {state.get("id", ""): state for state in cib.iterfind("status/node_state")}
+    unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
+    failed = {state.get("id", "") for state in select_elements(_ANY_FAILED if strict else _STOP_FAILED, cib)}
+    return unseen | failed | {id for id, state in states.items() if not _is_clean(state)}
+
+
+def select_elements(path: etree.XPath, element: _Element) -> list[_Element]:
+    """Evaluate an XPath that selects elements."""
+    return cast("list[_Element]", path(element))
+
+
+def is_member(state: _Element) -> bool:
+    """Return whether a node_state shows the node as a cluster member."""
+    return _is_flag_set(state, "in_ccm")
+
+
+def is_joining(state: _Element) -> bool:
+    """Return whether a member has not joined yet, while its controller is online or its expected state is unknown."""
+    awaited = _is_flag_set(state, "crmd") or (state.get("expected") is None and not _is_flag_set(state, "remote_node"))
+    return is_member(state) and awaited and state.get("join") != "member"
+
+
+def _is_clean(state: _Element) -> bool:
+    """Return whether a node is a healthy member or was shut down gracefully."""
+    if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):
+        return False
+    if state.get("in_ccm") is None:
+        return False
+    member, process, join = is_member(state), _is_flag_set(state, "crmd"), state.get("join")
+    if member and process:
+        return join in ("member", "pending", "down")
+    return not member and not process and join != "banned" and state.get("expected") in (None, "down")
+
+
+def _is_flag_set(state: _Element, name: str) -> bool:
+    """Return whether a node_state flag is set. Newer releases store a timestamp instead, with 0 for false."""
+    text = state.get(name, "")
+    value = boolean(text)
+    return text == "online" or (integer(text) > 0 if value is None else value)
+
+
+def any_failure_fences(cib: _Element) -> bool:
+    """Return whether the configuration can fence a node for a failure other than a failed stop."""
+    return bool(_FENCES(cib))

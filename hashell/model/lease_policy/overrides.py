@@ -1,0 +1,42 @@
+"""The resource settings that widen or restrict lease coverage. A value under a rule counts as set."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.model.lease_policy.agents import NAMESPACE
+from hashell.model.query import CibQuery
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+
+class Overrides:
+    """Reads these settings, in lower case. Most configurations have none, and then no resource is inspected."""
+
+    def __init__(self, configuration: _Element) -> None:
+        self._query = CibQuery(configuration)
+        self._used = {name for name in ("requires", "fencing-lease", NAMESPACE) if _mentions(configuration, name)}
+
+    def lease(self, primitive: _Element) -> set[str]:
+        """Return the values that `fencing-lease` can have for the resource."""
+        if "fencing-lease" not in self._used:
+            return set()
+        return {value.lower() for value in self._query.meta(primitive).possible("fencing-lease")}
+
+    def requires(self, primitive: _Element) -> set[str]:
+        """Return all `requires` values of the resource and its operations. For safety, overridden ones count too."""
+        if "requires" not in self._used:
+            return set()
+        values = [setting.value for setting in self._query.meta(primitive).settings("requires")]
+        for op in self._query.operations(primitive):
+            values += [op.get("requires", ""), *self._query.attributes(op, "meta_attributes").possible("requires")]
+        return {value.lower() for value in values if value}
+
+    def has_namespace(self, primitive: _Element) -> bool:
+        """Return whether the resource's parameters can name a network namespace."""
+        return NAMESPACE in self._used and any(self._query.parameters(primitive).possible(NAMESPACE))
+
+
+def _mentions(configuration: _Element, name: str) -> bool:
+    return bool(configuration.xpath(f"boolean(.//*[@name='{name}' or @{name}])"))

@@ -1,0 +1,107 @@
+"""Scheduler input constraints that keep resources from depending on clone instances that are still stopping.
+
+See `hashell.model.operation.unfinished`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from lxml import etree
+
+from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.start_order import find_colocated_dependents
+from hashell.model.operation.history import was_active
+from hashell.model.operation.unfinished import UnfinishedOperation, add_pending_entries
+from hashell.model.values.ids import base_name
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_BAN: Final = "going-down."
+
+
+class PendingStopPolicy:
+    """Determines which resources should avoid a node on which a clone instance is still stopping."""
+
+    def __init__(self, configuration: _Element) -> None:
+        self._chains = chains = Chains(configuration)
+        self._configuration, self._query = configuration, chains.query
+        self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
+
+    def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
+        """Yield the dependents of a stopping instance that can use another instance without moving a healthy service.
+
+        No member of such a resource's chain runs on that node, and it either runs elsewhere already or affects the
+        placement of no other chain.
+        """
+        name = base_name(one.resource)
+        if name not in self._chains.cloned or one.task != "stop":
+            return
+        here = _find_active(next(one.record.iterancestors("node_state")))
+        for id in sorted(find_colocated_dependents(self._configuration, self._chains, name) & self._chain.keys()):
+            free = here.isdisjoint(self._chain[id]) and self._chains.primitives[id].tag == "primitive"
+            if free and (id not in self._entangled or id in self._running):
+                yield id
+
+    def is_replica(self, one: UnfinishedOperation) -> bool:
+        """Return whether this is the stop of a promotable instance, which the scheduler should not promote."""
+        clone = self._chains.cloned.get(base_name(one.resource))
+        return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
+
+    @cached_property
+    def _running(self) -> set[str]:
+        return {id for status in self._configuration.iterfind("../status") for id in _find_active(status)}
+
+    @cached_property
+    def _entangled(self) -> set[str]:
+        """The members of chains that influence the placement of another chain or of a promotion."""
+        found = set[str]()
+        for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
+            ids = [colocation.get("rsc"), colocation.get("with-rsc"), *self._query.set_members(colocation)]
+            parts = [part for id in ids for part in self._chains.named(id)]
+            chains = {self._chain[part] for part in parts if part in self._chain}
+            clones = [self._chains.cloned[part] for part in parts if part not in self._chain]
+            if len(chains) > 1 or any(map(self._query.is_promotable, clones)):
+                found.update(*chains)
+        return found
+
+
+def _find_active(status: _Element) -> set[str]:
+    return {base_name(each.get("id", "")) for each in status.iter("lrm_resource") if was_active(each)}
+
+
+def avoid_stopping_instances(cib: _Element) -> None:
+    """Add constraints to a scheduler input that ban dependents and promotion from nodes with a stopping instance.
+
+    The instance itself still counts as running: if its stop were scheduled, the clone's starts on all nodes would wait.
+    """
+    found, constraints = add_pending_entries(cib), cib.find("configuration/constraints")
+    if not found or constraints is None:
+        return
+    going = PendingStopPolicy(next(constraints.iterancestors()))
+    bans = {(id, one.node): base_name(one.resource) for one in found for id in going.find_movable_dependents(one)}
+    for (id, node), name in bans.items():
+        add_location_constraint(constraints, f"{_BAN}{len(constraints)}.{name}", id, node, "-INFINITY")
+    for one in filter(going.is_replica, found):
+        id = f"{_BAN}{len(constraints)}.{base_name(one.resource)}"
+        add_location_constraint(constraints, id, one.resource, one.node, "-INFINITY", promoted=True)
+
+
+def add_location_constraint(
+    constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False
+) -> None:
+    """Add a location constraint to a scheduler input.
+
+    A resource name from the history refers to all of an anonymous clone, but to one instance of a unique clone.
+    """
+    location = etree.SubElement(constraints, "rsc_location", id=id, rsc=resource, node=node, score=score)
+    if promoted:
+        location.set("role", "Promoted")
+
+
+def stopping_resource_of_ban(constraint: str) -> str:
+    """Return the stopping resource for which `avoid_stopping_instances` created this constraint id, or ''."""
+    return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

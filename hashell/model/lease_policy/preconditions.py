@@ -1,0 +1,67 @@
+"""The configuration settings that allow or rule out fencing leases.
+
+They determine whether controllers request leases from the membership layer, and so whether an inquorate node's virtual
+IPs are blocked. The `why` command uses them to explain what a resource waits for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING
+
+from hashell.model.options.cluster import newer_name
+from hashell.model.query import CibQuery
+from hashell.model.values.scalars import boolean, is_true
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+
+#: For each option, the test for the values that rule out leases.
+_FORBIDDING: Mapping[str, Callable[[str], bool]] = {
+    "fencing-lease": lambda value: value.lower() != "auto",
+    "stonith-enabled": lambda value: boolean(value) is False,
+    "maintenance-mode": is_true,
+    "no-quorum-policy": lambda value: value.lower() in ("ignore", "freeze"),
+}
+
+
+def allows_leases(crm_config: _Element | None) -> bool:
+    """Return whether the cluster options allow fencing leases."""
+    return not find_forbidding_option(crm_config)
+
+
+def find_forbidding_option(crm_config: _Element | None) -> str:
+    """Return the first option that rules out leases as `name=value`, or "" if there is none.
+
+    Without fencing there is no wait to shorten, and some options require services to survive a loss of quorum.
+    """
+    if crm_config is None:
+        return ""
+    options = CibQuery(crm_config).options()
+    for name, forbids in _FORBIDDING.items():
+        for value in filter(forbids, options.possible(name)):
+            return f"{newer_name(name) if newer_name(name) in options else name}={value}"
+    return ""
+
+
+def ignores_quorum(crm_config: _Element | None) -> bool:
+    """Return whether no-quorum-policy can be `ignore`, which lets an inquorate partition start resources."""
+    policies = CibQuery(crm_config).options().possible("no-quorum-policy") if crm_config is not None else []
+    return "ignore" in map(str.lower, policies)
+
+
+def has_unmanaged_setting(element: _Element) -> bool:
+    """Return whether the element contains an unmanaged resource, or a node or resource in maintenance.
+
+    A lease must not block a service that the cluster would not restart.
+    """
+    return find_unmanaged_setting(element) is not None
+
+
+def find_unmanaged_setting(element: _Element) -> _Element | None:
+    """Return the first nvpair under the element that disables is-managed or enables maintenance, or None."""
+    left_when = {"is-managed": False, "maintenance": True}
+    return next(
+        (e for e in element.iter("nvpair") if is_true(e.get("value")) is left_when.get(e.get("name", ""))), None
+    )

@@ -1,0 +1,129 @@
+"""Adjustment of the scheduler's input to reflect the expired fencing leases of lost nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.lease_policy.eligibility import coverage_of
+from hashell.model.lease_policy.nodes import any_failure_fences, find_possibly_unclean, is_member
+from hashell.model.lease_policy.overrides import Overrides
+from hashell.model.lease_policy.pending_stops import avoid_stopping_instances
+from hashell.model.lease_policy.promoted_groups import count_promoted_in_maintenance
+from hashell.model.lease_policy.takeover import active_histories, find_early_failover_candidates, rewrite_as_succeeded
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import is_fencing_enabled
+from hashell.model.values.scalars import is_true
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+# CIB attributes that identify a configuration, even if two partitions changed it independently.
+_STAMP = ("admin_epoch", "epoch", "cib-last-written", "update-origin", "update-client", "update-user")
+
+
+class SchedulerInputPreparer:
+    """Prepares scheduler inputs in place, and caches the costly analysis of the latest configuration."""
+
+    def __init__(self) -> None:
+        self._stamp: tuple[str | None, ...] = ()
+        self.covered: frozenset[str] = frozenset()  # resources that may fail over on the lease alone
+        self._eased: frozenset[str] = frozenset()
+        self._movable: frozenset[str] = frozenset()
+        self._strict = False  # any failure can cause fencing
+
+    def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
+        """Turn a CIB copy into the scheduler input, given the ids of lost nodes whose leases have expired (`silent`).
+
+        Returns the node id and resource of each history that was rewritten; see `taken_over`.
+        """
+        self.ease(cib, silent)
+        found = self.taken_over(cib, returning)
+        named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
+        for history in found:
+            # Deleting the history would make its state there unknown, and its next start would wait for fencing.
+            rewrite_as_succeeded(history, "stop")
+        avoid_stopping_instances(cib)
+        count_promoted_in_maintenance(cib)
+        return named
+
+    def ease(self, cib: _Element, silent: Collection[int]) -> bool:
+        """Set requires=quorum on covered resources so that they start before fencing. Return False if not applicable.
+
+        Nothing changes if any possibly unclean node is missing from `silent` (ids of nodes with an expired lease),
+        because that node may still be running resources.
+        """
+        if not silent or not is_true(cib.get("have-quorum")):
+            return False
+        self.learn(cib)
+        doubtful = find_possibly_unclean(cib, strict=self._strict)
+        if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
+            return False
+        for element in _find_resources(cib, self._eased):
+            # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
+            word = f"{element.get('id')}-lease"
+            block = etree.SubElement(element, "meta_attributes", id=word)
+            etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
+        return True
+
+    def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
+        """Return the histories, on lost nodes, of resources that are now running or starting elsewhere.
+
+        With these histories the scheduler would consider a resource multiply active. A DC elected after the loss may
+        not know which leases expired, or leases may have been disabled since. It would then restart the healthy
+        resource after fencing, or stop it until then. A multiply active resource also has no stickiness. If the
+        histories show a stop, the scheduler leaves the resource alone and starts nothing because of them.
+
+        returning: ids of lost nodes that are members again, but have no controller yet to report their resources. This
+        excludes a node where only the controller died, because its resources really are running.
+        """
+        states, back = cib.findall("status/node_state"), set(map(str, returning))
+        if all(map(is_member, states)) and not back:
+            return []
+        self.learn(cib)
+        doubtful = find_possibly_unclean(cib, strict=self._strict)
+        # Only the scheduler can determine whether a remote node is lost.
+        own = [state for state in states if not is_true(state.get("remote_node"))]
+        away = (state for state in own if state.get("id") in back or not is_member(state))
+        lost = [state for state in away if state.get("id") in doubtful]
+        gone = [each for state in lost for each in active_histories(state)]
+        sound = [state for state in states if gone and state.get("id") not in doubtful]
+        here = {each.get("id") for state in sound for each in active_histories(state)} & self._movable
+        return [each for each in gone if each.get("id") in here]
+
+    def learn(self, cib: _Element) -> None:
+        """Analyse the CIB's configuration if it has changed, so that later scheduler runs need not wait for that."""
+        stamp = tuple(cib.get(name) for name in _STAMP)
+        if stamp == self._stamp:
+            return
+        coverage = coverage_of(cib)
+        self.covered = frozenset(coverage.covered)
+        # An address waits for all instances of its web server, including one starting on a node that just joined.
+        self._eased = frozenset(_find_default_requires(cib, self.covered | coverage.beneath))
+        # Without fencing, the scheduler already ignores the resources of a lost node.
+        self._movable = frozenset(find_early_failover_candidates(cib) if is_fencing_enabled(CibQuery(cib)) else ())
+        self._strict = any_failure_fences(cib)
+        self._stamp = stamp if None not in stamp[:2] else ()
+
+
+def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:
+    """Yield the resources in `ids` without an explicit `requires`, or their group or clone if all members qualify."""
+    configuration = cib.find("configuration")
+    if configuration is None or not ids:
+        return
+    overrides = Overrides(configuration)
+    for top in configuration.iterfind("resources/*"):
+        members = [top] if top.tag == "primitive" else top.findall(".//primitive")
+        free = [each.get("id", "") for each in members if each.get("id") in ids and not overrides.requires(each)]
+        yield from [top.get("id", "")] if free and len(free) == len(members) else free
+
+
+def _find_resources(cib: _Element, ids: Collection[str]) -> Iterable[_Element]:
+    """Yield the resources with these ids, at the top level or inside groups and clones."""
+    for top in cib.iterfind("configuration/resources/*"):
+        if top.get("id") in ids:
+            yield top
+        elif top.tag in ("group", "clone", "master"):
+            yield from [each for each in top.iter("primitive") if each.get("id") in ids]

@@ -1,0 +1,1 @@
+"""Definitions of cluster, resource and fencing options, with their types and defaults."""

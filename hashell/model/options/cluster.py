@@ -1,0 +1,147 @@
+"""Cluster options: type, default and allowed values of each, and the lookup the stack uses.
+
+See docs/reference/scheduler-model.md 4.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from hashell.lightclass import dataclass
+from hashell.model.values.durations import milliseconds, parse_interval
+from hashell.model.values.scalars import boolean, scan_integer
+
+
+@dataclass(frozen=True)
+class Option:
+    """The definition of an option.
+
+    kind: boolean, interval, timeout, integer, score, choice or string. `choices` are case-insensitive.
+    """
+
+    name: str
+    kind: str
+    default: str | None
+    text: str = ""
+    choices: tuple[str, ...] = ()
+    instead: str = ""  # replaces an invalid value, if different from the default
+
+    def valid(self, value: str) -> bool:
+        """Return whether the cluster accepts the value instead of falling back to the default."""
+        if self.kind == "boolean":
+            return boolean(value) is not None
+        if self.kind == "interval":
+            return parse_interval(value) is not None
+        if self.kind == "timeout":
+            return milliseconds(value) is not None or value.lstrip().startswith("-")
+        if self.kind in ("integer", "score"):
+            return value in ("INFINITY", "-INFINITY", "+INFINITY") or scan_integer(value)[0] is not None
+        if self.name == "stonith-action":
+            return value in self.choices
+        return not self.choices or value.lower() in self.choices
+
+
+def _option(name: str, kind: str, default: str | None, text: str, choices: tuple[str, ...] = ()) -> Option:
+    return Option(name, kind, default, text, choices)
+
+
+# Internal option that is set only in scheduler inputs (see `hashell.model.lease_policy.promoted_groups`).
+COUNT_RESTING = "count-resting-primaries"
+#: Options that the cluster itself writes.
+SET_BY_CLUSTER = ("dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh")
+_QUORUM = ("stop", "freeze", "ignore", "demote", "fence", "suicide")
+_HEALTH = ("none", "migrate-on-red", "only-green", "progressive", "custom")
+_MAKES = ("majority", "hashell", "pacemaker")
+_PLACEMENT = ("default", "utilization", "minimal", "balanced")
+
+_ALL = (
+    _option("no-quorum-policy", "choice", "stop", "what to do when the cluster does not have quorum", _QUORUM),
+    _option("shutdown-lock", "boolean", "false", "keep resources locked to a node that shuts down cleanly"),
+    _option("shutdown-lock-limit", "interval", "0", "how long a shutdown lock lasts; 0 is unlimited"),
+    _option("symmetric-cluster", "boolean", "true", "whether resources may run anywhere unless forbidden"),
+    _option("maintenance-mode", "boolean", "false", "whether the cluster stops managing all resources"),
+    _option("start-failure-is-fatal", "boolean", "true", "whether one failed start bans a resource from the node"),
+    _option("enable-startup-probes", "boolean", "true", "whether to probe for resources that are already active"),
+    _option("stonith-enabled", "boolean", "true", "whether nodes may be fenced"),
+    _option("stonith-action", "choice", "reboot", "action used to fence a node", ("reboot", "off")),
+    _option("stonith-timeout", "interval", "60s", "how long fencing may take"),
+    _option("have-watchdog", "boolean", "false", "whether watchdog fencing is available (set by the cluster)"),
+    _option("stonith-watchdog-timeout", "timeout", "0", "how long a lost node needs to fence itself"),
+    _option("concurrent-fencing", "boolean", "true", "whether several nodes may be fenced at once"),
+    _option("startup-fencing", "boolean", "true", "whether to fence unseen nodes at startup"),
+    _option("priority-fencing-delay", "interval", "0", "fencing delay for the node with the more important resources"),
+    _option("node-pending-timeout", "interval", "0", "how long a node may take to join; 0 is unlimited"),
+    _option("cluster-delay", "interval", "60s", "maximum time for messages between nodes"),
+    _option("batch-limit", "integer", "0", "maximum parallel actions in the cluster; 0 adapts to load"),
+    _option("migration-limit", "integer", "-1", "maximum parallel live migrations per node; -1 is unlimited"),
+    _option("stop-all-resources", "boolean", "false", "whether to stop everything"),
+    _option("stop-orphan-resources", "boolean", "true", "whether to stop resources deleted from the CIB"),
+    _option("stop-orphan-actions", "boolean", "true", "whether to cancel operations deleted from the CIB"),
+    _option("pe-error-series-max", "integer", "-1", "how many scheduler inputs with errors to keep"),
+    _option("pe-warn-series-max", "integer", "5000", "how many scheduler inputs with warnings to keep"),
+    _option("pe-input-series-max", "integer", "4000", "how many other scheduler inputs to keep"),
+    _option("node-health-strategy", "choice", "none", "how node health attributes move resources", _HEALTH),
+    _option("node-health-base", "score", "0", "base health of a node"),
+    _option("node-health-green", "score", "0", "score of a green health attribute"),
+    _option("node-health-yellow", "score", "0", "score of a yellow health attribute"),
+    _option("node-health-red", "score", "-INFINITY", "score of a red health attribute"),
+    _option("placement-strategy", "choice", "default", "how utilization affects placement", _PLACEMENT),
+    _option("cluster-name", "string", None, "name of the cluster"),
+)
+
+# Scheduler options.
+CLUSTER_OPTIONS: Mapping[str, Option] = {option.name: option for option in _ALL}
+
+_OF_DAEMONS = (
+    _option("dc-deadtime", "interval", "20s", "how long a starting node waits for a DC"),
+    _option("cluster-recheck-interval", "interval", "15min", "how often time-based rules are re-evaluated"),
+    _option("fence-reaction", "choice", "stop", "how a node reacts to notice of its own fencing", ("stop", "panic")),
+    _option("election-timeout", "interval", "2min", "timeout for a DC election"),
+    _option("shutdown-escalation", "interval", "20min", "how long a graceful shutdown may take before it is forced"),
+    _option("join-integration-timeout", "interval", "3min", "timeout for the integration phase of a join"),
+    _option("join-finalization-timeout", "interval", "30min", "timeout for the finalization phase of a join"),
+    _option("transition-delay", "interval", "0s", "delay before each transition"),
+    _option("stonith-max-attempts", "score", "10", "fencing failures after which immediate retries stop"),
+    Option(
+        "fencing-lease",
+        "choice",
+        "auto",
+        "whether resources may fail over on lease expiry, before fencing",
+        ("auto", "no"),
+        "no",
+    ),
+    _option(
+        "dc-preference", "choice", "majority", "which stack is preferred as DC among equally capable nodes", _MAKES
+    ),
+    _option("enable-acl", "boolean", "false", "whether ACLs are enforced"),
+    _option("load-threshold", "string", "80%", "node load above which actions are throttled"),
+    _option("node-action-limit", "integer", "0", "maximum parallel actions per node; 0 is twice its cores"),
+    _option("cluster-ipc-limit", "integer", "500", "maximum IPC backlog before a client is disconnected"),
+)
+
+# All cluster properties, including those of the controller, fencer and CIB manager.
+PROPERTIES: Mapping[str, Option] = {**CLUSTER_OPTIONS, **{option.name: option for option in _OF_DAEMONS}}
+
+# Option name in newer Pacemaker releases -> name used here. The newer name wins if both are set.
+NEWER_NAMES: Mapping[str, str] = {
+    "fencing-enabled": "stonith-enabled",
+    "fencing-action": "stonith-action",
+    "fencing-timeout": "stonith-timeout",
+    "fencing-watchdog-timeout": "stonith-watchdog-timeout",
+    "fencing-reaction": "fence-reaction",
+    "fencing-max-attempts": "stonith-max-attempts",
+    "stop-removed-resources": "stop-orphan-resources",
+    "cancel-removed-actions": "stop-orphan-actions",
+}
+
+
+def newer_name(name: str) -> str:
+    """Return an option's name in newer Pacemaker releases, or `name` if it was not renamed."""
+    return next((newer for newer, known in NEWER_NAMES.items() if known == name), name)
+
+
+def option_value(table: Mapping[str, str], name: str) -> str | None:
+    """Return the configured value of a scheduler option if it is valid, else the default."""
+    option = CLUSTER_OPTIONS[name]
+    value = table.get(name)
+    return value if value is not None and option.valid(value) else option.default

@@ -1,0 +1,39 @@
+"""The pcmk_* parameters that the fencer reads for every fence device (docs/reference/daemons.md 5)."""
+
+from __future__ import annotations
+
+from hashell.model.options.cluster import Option
+
+_ACTIONS = ("reboot", "off", "on", "list", "monitor", "status")
+
+
+def _of_action(action: str) -> tuple[Option, ...]:
+    return (
+        Option(f"pcmk_{action}_action", "string", action, f"agent action to run instead of '{action}'"),
+        Option(f"pcmk_{action}_timeout", "timeout", "60s", f"how long '{action}' may take"),
+        Option(f"pcmk_{action}_retries", "integer", "2", f"maximum attempts of '{action}' within its timeout"),
+    )
+
+
+FENCE_OPTIONS: tuple[Option, ...] = (
+    Option("pcmk_host_list", "string", None, "the nodes that the device can fence"),
+    Option("pcmk_host_map", "string", None, "mapping of nodes to device ports: node1:plug1;node2:plug2"),
+    Option(
+        "pcmk_host_check",
+        "choice",
+        None,
+        "how to find the nodes that the device can fence: from the list or map, by querying it, or not at all",
+        ("dynamic-list", "static-list", "status", "none"),
+    ),
+    Option("pcmk_host_argument", "string", None, "agent parameter that receives the target node; none omits it"),
+    Option(
+        "pcmk_delay_base",
+        "string",
+        "0s",
+        "delay before fencing, so that two nodes do not fence each other: one duration, or one per node: "
+        "node1:0s;node2:10s",
+    ),
+    Option("pcmk_delay_max", "timeout", "0s", "upper limit for a random delay before fencing"),
+    Option("pcmk_action_limit", "integer", "1", "maximum parallel actions on the device; -1 is unlimited"),
+    *(option for action in _ACTIONS for option in _of_action(action)),
+)

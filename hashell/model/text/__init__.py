@@ -1,0 +1,1 @@
+"""Text handling: decoding, XML parsing and serialization, input limits and spelling suggestions."""

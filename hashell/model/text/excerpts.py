@@ -1,0 +1,82 @@
+"""Selection of the lines of a program's output that explain its failure.
+
+Lines are ranked only by position and by their log level, if they have one. No particular message is recognized.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+from hashell.model.text.terminal import strip_controls
+from hashell.model.text.xml_format import replace_invalid_xml
+
+MAX_LINES = 10
+MAX_LENGTH = 1200
+_LINE_LENGTH = 240
+_SCANNED_LINES = 200
+_SCANNED_LENGTH = 2000
+
+_TIMESTAMP = r"^(?:[A-Z][a-z]{2} [ \d]\d|\d{4}[-/]\d\d[-/]\d\d)[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?Z? ?"
+_ERROR = r"(?i)(?<![\w/.-])(?:emerg|alert|crit|critical|fatal|panic|err|error)[:\]]|level=(?:error|fatal)"
+_ROUTINE = r"(?i)^(?:\S+ ){0,3}\[?(?:debug|info|notice|note)[:\]]|level=(?:debug|info)|^\++ "
+_LABEL = r"^(?:ocf-exit-reason|ERROR): ?"
+
+
+def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
+    """Return the last distinct lines within MAX_LINES and MAX_LENGTH; errors take precedence, routine lines yield.
+
+    `redact` is applied to each line before it is shortened, because half a secret is no longer recognizable.
+    """
+    tail = output.splitlines()[-_SCANNED_LINES:]
+    cleaned = (
+        re.sub(_TIMESTAMP, "", replace_invalid_xml(strip_controls(line[:_SCANNED_LENGTH]))).rstrip() for line in tail
+    )
+    lines = list(dict.fromkeys(filter(None, cleaned)))
+    errors = [line for line in lines if re.search(_ERROR, line)]
+    newest_first = sorted(lines[::-1], key=_is_routine)  # noqa: C415 (the sort is stable)
+    kept: dict[str, str] = {}
+    room = MAX_LENGTH
+    for line in list(dict.fromkeys([*errors[:1], *errors[-2:], *newest_first]))[:MAX_LINES]:
+        shown = _shorten(redact(line))
+        if len(shown) < room:
+            kept[line] = shown
+            room -= len(shown) + 1
+    return "\n".join(kept[line] for line in lines if line in kept)
+
+
+def summarize(reason: str, excerpt: str) -> str:
+    """Return an exit reason with up to two lines of the excerpt that add to it, as one line.
+
+    The first error is usually the cause and later ones its effects. Tools that a script calls print no level at all.
+    """
+    lines = [line for line in excerpt.splitlines() if not _is_routine(line) and not _repeats(line, reason)]
+    errors = [line for line in lines if re.search(_ERROR, line)]
+    unindented = [line for line in lines if line not in errors and not line[:1].isspace()]
+    chosen = list(dict.fromkeys([*errors[:1], *reversed(unindented), *reversed(errors)]))[:2] or lines[-1:]
+    quoted = " / ".join(_strip_label(line) for line in lines if line in chosen)
+    return f"{reason}; output: {quoted}" if reason and quoted else reason or quoted
+
+
+def find_further_lines(summary: str, excerpt: str) -> tuple[str, ...]:
+    """Return the lines of an excerpt, or none if the summary already quotes them all."""
+    lines = tuple(excerpt.splitlines())
+    return () if all(_strip_label(line) in summary for line in lines) else lines
+
+
+def _repeats(line: str, reason: str) -> bool:
+    return bool(reason) and (_strip_label(line) in reason or _strip_label(line).startswith(reason))
+
+
+def _strip_label(line: str) -> str:
+    return re.sub(_LABEL, "", line.strip())
+
+
+def _is_routine(line: str) -> bool:
+    return re.search(_ROUTINE, line) is not None and re.search(_ERROR, line) is None
+
+
+def _shorten(line: str) -> str:
+    """Cut the middle out of a long line: nested error messages end with the innermost cause."""
+    half = _LINE_LENGTH // 2
+    return line if len(line) <= _LINE_LENGTH else f"{line[: half - 5]} ... {line[-half:]}"

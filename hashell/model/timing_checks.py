@@ -1,0 +1,197 @@
+"""Checks of a cluster's timeouts against the inequalities of docs/internals/timing.md."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from math import ceil
+from typing import ClassVar
+
+from hashell.lightclass import dataclass, field
+from hashell.model import timing
+from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.model.options.self_fencing import parse_option
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
+from hashell.model.release import HASHELL_MARKER
+from hashell.model.values.durations import milliseconds
+
+#: The fence agents that use sbd disks, and the parameter that names the disks.
+_SBD_AGENTS = (("fence_sbd", "devices"), ("external/sbd", "sbd_device"))
+_DEFAULT_OPERATION_TIMEOUT = 20.0
+
+
+class UnsafeTiming(Diagnostic):
+    """With these timeouts a resource can run twice, or fencing cannot succeed."""
+
+    code: ClassVar[str] = "H552"
+    severity: ClassVar[Severity] = Severity.WARNING
+    says = "{problem}"
+    helps = "{advice}"
+
+    problem: str
+    advice: str
+
+
+@dataclass(frozen=True)
+class SbdDevice:
+    """A fence device that writes to sbd disks."""
+
+    id: str
+    disks: tuple[str, ...]  #: empty if it uses those of the sbd settings
+    timeout: float  #: seconds that its agent may take
+    timeout_name: str  #: the option or parameter that sets `timeout`
+
+
+@dataclass(frozen=True)
+class TimingSettings:
+    """Everything in a CIB that a time-based decision depends on. All defaults mean that there is nothing to check."""
+
+    watchdog_option: str = ""  #: the value of `stonith-watchdog-timeout`, if watchdog fencing is in use
+    ignores_quorum: bool = False
+    pacemaker_dc: bool = False
+    sbd_devices: tuple[SbdDevice, ...] = ()
+    tickets: tuple[tuple[str, float], ...] = ()  #: each with the seconds needed to give up its resources
+
+
+@dataclass(frozen=True)
+class SbdDisk:
+    """The timeouts in the header of an sbd disk, in seconds."""
+
+    path: str
+    watchdog: int
+    msgwait: int
+
+
+@dataclass(frozen=True)
+class NodeTiming:
+    """The timeouts that are configured outside the CIB."""
+
+    ring: timing.RingTiming
+    two_node: bool = False
+    sbd_watchdog: float | None = None  #: the timeout of a running sbd: 0 if it has disks, None if none runs
+    disks: Mapping[str, tuple[SbdDisk, ...]] = field(default_factory=dict)  #: by fence device
+    acquire_after: Mapping[str, float] = field(default_factory=dict)  #: by ticket that booth moves automatically
+
+
+def read_settings(query: CibQuery) -> TimingSettings:
+    """Extract the settings that `find_hazards` checks."""
+    tickets = tuple(sorted(_measure_tickets(query).items()))
+    if not is_fencing_enabled(query):
+        return TimingSettings(tickets=tickets)
+    devices, option = tuple(_find_sbd_devices(query)), query.options().get("stonith-watchdog-timeout", "")
+    if not parse_option(option):
+        return TimingSettings(sbd_devices=devices, tickets=tickets)
+    dc = query.option("dc-version")
+    ignores_quorum = query.option("no-quorum-policy").lower() == "ignore"
+    return TimingSettings(option, ignores_quorum, bool(dc) and HASHELL_MARKER not in dc, devices, tickets)
+
+
+def _to_seconds(text: str | None) -> float:
+    return (milliseconds(text or "") or 0) / 1000
+
+
+def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
+    own_name = "pcmk_reboot_timeout" if query.option("stonith-action") == "reboot" else "pcmk_off_timeout"
+    for device in find_fence_devices(query):
+        parameter = dict(_SBD_AGENTS).get(device.agent)
+        if parameter and not device.stopped:
+            disks = tuple(re.findall(r"[^;,\s]+", device.params.get(parameter, "")))
+            own = _to_seconds(device.params.get(own_name))
+            timeout = own or _to_seconds(query.option("stonith-timeout"))
+            yield SbdDevice(device.id, disks, timeout, own_name if own else "stonith-timeout")
+
+
+def _measure_tickets(query: CibQuery) -> dict[str, float]:
+    """Return, by ticket, the longest time that one of its constraints may take to react to its loss."""
+    found: dict[str, float] = {}
+    for constraint in query.root.iter("rsc_ticket"):
+        policy, ticket = constraint.get("loss-policy", "stop"), constraint.get("ticket", "")
+        if policy == "fence":
+            seconds = _to_seconds(query.option("stonith-timeout"))
+        elif policy == "freeze":
+            continue
+        else:
+            names = query.set_members(constraint) or [constraint.get("rsc", "")]
+            seconds = max(_measure_release(query, name, demote_only=policy == "demote") for name in names)
+        found[ticket] = max(found.get(ticket, 0.0), seconds)
+    return found
+
+
+def _measure_release(query: CibQuery, name: str, *, demote_only: bool) -> float:
+    """Return the sum of the demote and stop timeouts of a resource's primitives, which a group runs in sequence."""
+    total = 0.0
+    for primitive in query.primitives():
+        family = [primitive, *primitive.iterancestors()]
+        if any(each.get("id") == name for each in family):
+            promotable = any(map(query.is_promotable, family))
+            actions = ["stop"] if not promotable else ["demote"] if demote_only else ["demote", "stop"]
+            timeouts = (_to_seconds(query.operation_meta(primitive, action).get("timeout")) for action in actions)
+            total += sum(timeout or _DEFAULT_OPERATION_TIMEOUT for timeout in timeouts)
+    return total
+
+
+def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTiming]:
+    """Return each combination of timeouts that breaks the safety argument."""
+    found = list(_check_watchdog(settings, node)) if settings.watchdog_option else []
+    for device in settings.sbd_devices:
+        for disk in node.disks.get(device.id, ()):
+            found += _check_sbd_disk(device, disk, node.ring)
+    for ticket, release in settings.tickets:
+        least = ceil(timing.compute_least_acquire_after(release))
+        if node.acquire_after.get(ticket, least) < least:
+            problem = (
+                f"another site can acquire ticket {ticket} {node.acquire_after[ticket]:g} s after it expires, "
+                f"but this site may need {release:g} s to give up its resources"
+            )
+            advice = f"set acquire-after to at least {least} in the booth configuration of all sites and arbitrators"
+            found.append(UnsafeTiming(problem=problem, advice=advice))
+    return found
+
+
+def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[UnsafeTiming]:
+    if settings.ignores_quorum:
+        yield UnsafeTiming(
+            problem="watchdog fencing is unsafe with no-quorum-policy=ignore: a node that boots while it is isolated "
+            "can start resources, and its watchdog does not reset it",
+            advice="`configure property no-quorum-policy=stop`, or freeze for a cluster file system",
+        )
+    if node.two_node and node.sbd_watchdog != 0:
+        yield UnsafeTiming(
+            problem="watchdog fencing does not work with two_node: after a split both nodes have quorum",
+            advice="add a third vote, or use an sbd disk or a fence device",
+        )
+    option = parse_option(settings.watchdog_option, round(1000 * (node.sbd_watchdog or 0))) / 1000
+    own = timing.compute_watchdog_timeout(option)
+    if node.sbd_watchdog is None and not own:
+        yield UnsafeTiming(
+            problem=f"stonith-watchdog-timeout={settings.watchdog_option} is too short to arm a watchdog",
+            advice="`configure property stonith-watchdog-timeout=10s`",
+        )
+    watchdog = node.sbd_watchdog or own
+    least = timing.compute_least_watchdog_option(node.ring, watchdog)
+    # hashell's fencer extends its wait by itself, but an option below sbd's timeout is a mistake under any DC.
+    if option < least and (settings.pacemaker_dc or option <= watchdog):
+        # hashelld's own watchdog takes half of the option, so the other half has to cover the rest.
+        advised = ceil(2 * max(watchdog, least - watchdog))
+        yield UnsafeTiming(
+            problem=f"an isolated node can run for {ceil(least)} s after its loss is noticed, but Pacemaker's fencer "
+            f"assumes a reset after {option:g} s (stonith-watchdog-timeout)",
+            advice=f"`configure property stonith-watchdog-timeout={advised}s`",
+        )
+
+
+def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: timing.RingTiming) -> Iterator[UnsafeTiming]:
+    least = ceil(timing.compute_least_msgwait(ring, disk.watchdog))
+    if disk.msgwait < least:
+        yield UnsafeTiming(
+            problem=f"a node that loses both {disk.path} and its network can run for {least} s, "
+            f"but sbd reports it as fenced after {disk.msgwait} s (msgwait)",
+            advice=f"`sbd configure watchdog-timeout={disk.watchdog} msgwait-timeout={max(least, 2 * disk.watchdog)}`",
+        )
+    if device.timeout <= disk.msgwait:
+        yield UnsafeTiming(
+            problem=f"fencing with {device.id} always times out: {device.timeout_name} is {device.timeout:g} s, "
+            f"and sbd waits {disk.msgwait} s (msgwait of {disk.path})",
+            advice=f"raise {device.timeout_name} to at least {timing.compute_sbd_agent_timeout(disk.msgwait)}s",
+        )

@@ -1,0 +1,24 @@
+"""The node attribute that lists a node's unresponsive daemons, for the status display on all nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from hashell.model.values.scalars import integer
+
+ATTRIBUTE = "#silent"
+# Without the executor, a node cannot start, stop or monitor resources.
+EXECUTOR = "lrmd"
+# The DC's controller makes the decisions for all nodes.
+CONTROLLER = "crmd"
+
+
+def format_unresponsive(silent: Mapping[str, int]) -> str | None:
+    """Format daemons and the epoch times since which they are unresponsive as `lrmd=1766581234 …`; None if empty."""
+    return " ".join(f"{daemon}={since}" for daemon, since in silent.items()) or None
+
+
+def parse_unresponsive(value: str) -> dict[str, int]:
+    """Parse the attribute into daemon names and the epoch times since which they are unresponsive."""
+    pairs = (word.partition("=") for word in value.split())
+    return {daemon: integer(since) for daemon, _, since in pairs}

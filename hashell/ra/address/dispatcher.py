@@ -1,0 +1,103 @@
+"""Dispatch of virtual IP actions: notify the lease guard, then run in-process or through the agent."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.operation import OperationResult
+from hashell.model.values.durations import readable_interval
+from hashell.ra.address.actions import AddressActions
+from hashell.ra.address.guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
+from hashell.ra.address.kernel_calls import KernelCalls
+from hashell.ra.address.netlink import Netlink
+from hashell.ra.address.target import Target, find_target, interface_for
+from hashell.ra.agent import AgentJob
+
+_STANDS_IN_FOR = "IPaddr2"
+
+
+class AddressDispatcher:
+    """Routes an executor's virtual IP actions through the lease guard and the in-process fast path."""
+
+    def __init__(self, guard: AddressGuard) -> None:
+        self._guard = guard
+        self._calls = KernelCalls()
+        self._actions = AddressActions(self._calls)
+
+    async def close(self) -> None:
+        self._actions.close()
+        self._calls.close()
+
+    async def run(
+        self, job: AgentJob, agent: Callable[[AgentJob], Awaitable[OperationResult]], defaults: Mapping[str, str] | None
+    ) -> OperationResult:
+        """Execute an OCF action, in-process if possible and through `agent` otherwise.
+
+        `defaults` are the agent's implied parameters. None means a custom agent, which is always executed.
+        """
+        about = find_target(job)
+        if about is None:
+            return await agent(job)
+        result = None
+        try:
+            async with asyncio.timeout(job.timeout or None):
+                if job.action == "start":
+                    ordered_at = job.params.get(ORDERED_AT, "")
+                    since = int(ordered_at) if ordered_at.isdecimal() else 0
+                    address = str(about.address)
+                    await self._calls.do(
+                        lambda: self._guard.cover(address, _interface_name(about), since, job.resource)
+                    )
+                if defaults is not None and job.agent.type == _STANDS_IN_FOR:
+                    result = await self._actions.run(job, defaults)
+        except NotCovered as refusal:
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, str(refusal))
+        except TimeoutError:
+            return _timeout_result(job)
+        if result is None:
+            result = await agent(job)
+        if result.rc == OcfCode.OK:
+            silenced = job.action == "monitor" and self._guard.is_silenced(str(about.address))
+            # The cluster may have started the address elsewhere. If this probe reported it active too, the working
+            # instance would be stopped.
+            if silenced and not job.interval:
+                silenced = (await self.run(replace(job, action="stop"), agent, defaults)).rc == OcfCode.OK
+            if silenced:
+                return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, SILENCED)
+            await self._notify_guard(job, about)
+        return result
+
+    async def _notify_guard(self, job: AgentJob, about: Target) -> None:
+        """Report a successful stop or monitor to the guard.
+
+        A probe may find an address that predates the guard, and a recurring monitor one that the guard dropped while no
+        resource had it.
+        """
+        address = str(about.address)
+        with suppress(TimeoutError):  # the call still completes, ahead of later ones
+            async with asyncio.timeout(job.timeout or None):
+                if job.action == "stop":
+                    await self._calls.finish(lambda: self._guard.uncover(address))
+                elif job.action == "monitor" and not (job.interval and self._guard.knows(address)):
+                    await self._calls.finish(lambda: self._guard.found(address, _interface_name(about), job.resource))
+
+
+def _timeout_result(job: AgentJob) -> OperationResult:
+    limit = readable_interval(round(job.timeout * 1000))
+    reason = f"The kernel did not answer within {limit}: another task holds the network configuration (RTNL) lock"
+    return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
+
+
+def _interface_name(about: Target) -> str:
+    """Return the name of the address's interface, or ''. Blocks on the kernel."""
+    if about.card:
+        return about.card
+    try:
+        with Netlink() as kernel:
+            return interface_for(about, kernel.routes(about.address.version), lambda index: kernel.card(index).name)
+    except OSError:
+        return ""

@@ -1,0 +1,268 @@
+"""Handlers of the cibstatus level: edit a simulated status section and see how the scheduler would respond.
+
+The session keeps the status with the configuration it was loaded with; `run` and `simulate` use both. `configure ptest`
+combines the same status with the working copy.
+"""
+
+from __future__ import annotations
+
+import copy
+import difflib
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.atomicfile import write_atomically
+from hashell.client.diagnostics import failed
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.text.xml_format import parse, pretty
+from hashell.model.values.scalars import boolean, is_true
+from hashell.shell.commands.cib.shadow import shadow_path
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+from hashell.status.history.records import read_input
+from hashell.status.simulation.trial import TrialStatus
+
+Element = etree._Element
+OPERATIONS = ("monitor", "probe", "start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from")
+_RCS = {"success": 0, "unknown": 1, "generic": 1, "args": 2, "unimplemented": 3, "perm": 4, "installed": 5,
+        "configured": 6, "not_running": 7, "promoted": 8, "master": 8, "failed_promoted": 9,
+        "failed_master": 9}  # fmt: skip
+
+#: Status words and their numbers in the CIB.
+_STATUS = {"pending": -1, "done": 0, "cancelled": 1, "timeout": 2, "notsupported": 3, "error": 4}
+
+
+def _simulated_status(session: Session) -> TrialStatus:
+    """Return the session's simulated status, which defaults to the live status."""
+    found = session.trial
+    if found is None or (found.live and not found.changed):
+        found = session.trial = TrialStatus.of(session.connection.read_cib(), session.cib_name(), live=True)
+    return found
+
+
+def with_trial_status(session: Session, cib: Element) -> Element:
+    """Return the CIB with the status that this session loaded or changed, if any."""
+    trial = session.trial
+    return trial.apply_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
+
+
+def _file(session: Session, name: str) -> Path:
+    return shadow_path(session, name.partition(":")[2]) if name.startswith("shadow:") else Path(name)
+
+
+def load(session: Session, words: list[str]) -> None:
+    session.trial = None
+    if words[0] != "live":
+        path = _file(session, words[0])
+        session.trial = TrialStatus.of(read_input(path), words[0])
+    session.note(f"status loaded from {_simulated_status(session).origin}")
+
+
+def save(session: Session, words: list[str]) -> None:
+    """Save the status. In an existing CIB file only the status is replaced; a new file also gets the configuration."""
+    trial = _simulated_status(session)
+    path = _file(session, words[0] if words else trial.origin)
+    if not words and (trial.live or not path.exists()):
+        raise failed(
+            f"the status came from {trial.origin}, which is not a file",
+            "name one: cibstatus save FILE",
+            reason="no-such-file",
+        )
+    try:
+        there = parse(path.read_bytes()) if path.exists() else None
+    except (OSError, ValueError, etree.XMLSyntaxError):
+        there = None
+    whole = there is not None and there.tag == "cib" and there.find("configuration") is not None
+    if path.exists() and not whole:
+        raise failed(f"{path} already exists and is not a CIB", "name another file", reason="file-exists")
+    base = there if there is not None else session.workspace.config.root if trial.live else trial.cib
+    try:
+        write_atomically(path, pretty(trial.apply_to(base)))
+    except OSError as error:
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
+    session.note(f"{path} written")
+
+
+def origin(session: Session, words: list[str]) -> None:
+    """Print where the status came from, without contacting the cluster."""
+    session.out(session.trial.origin if session.trial is not None else session.cib_name())
+
+
+def _status_xml(cib: Element) -> str:
+    status = cib.find("status")
+    return pretty(status) if status is not None else ""
+
+
+def show(session: Session, words: list[str]) -> None:
+    trial = _simulated_status(session)
+    if words == ["changed"]:
+        if (quorum := trial.cib.get("have-quorum", "0")) != trial.original.get("have-quorum", "0"):
+            session.out(f"quorum {str(is_true(quorum)).lower()}")
+        before, after = _status_xml(trial.original).splitlines(), _status_xml(trial.cib).splitlines()
+        for line in list(difflib.unified_diff(before, after, lineterm=""))[2:]:
+            session.out(line)
+        return
+    session.out(_status_xml(trial.cib).rstrip("\n"))
+
+
+def _inject(session: Session, **changes: object) -> None:
+    from hashell.status.simulation.events import Injections
+    from hashell.status.simulation.inject import copy_with_injections
+
+    trial = _simulated_status(session)
+    wanted = replace(Injections(), **changes)  # type: ignore[arg-type]
+    trial.cib, done = copy_with_injections(trial.cib, wanted, session.note)
+    for line in done:
+        session.note(line)
+    if session.one_line:
+        session.note(
+            "the simulated status is discarded when this command ends; to keep it, work at the prompt: hashell "
+            "cibstatus"
+        )
+
+
+def quorum(session: Session, words: list[str]) -> None:
+    if boolean(words[0]) is None:
+        raise failed(f"'{words[0]}' is not a boolean", "quorum true|false", reason="invalid-value")
+    _inject(session, quorum=str(is_true(words[0])).lower())
+
+
+def node(session: Session, words: list[str]) -> None:
+    kinds = {"online": "up", "offline": "down", "unclean": "fail"}
+    if words[1] not in kinds:
+        raise HashellError(
+            WrongArguments(
+                command="cibstatus.node",
+                usage="node NODE online|offline|unclean",
+                problem=f"invalid node state '{words[1]}'",
+            )
+        )
+    known = [n.get("uname") for n in _simulated_status(session).cib.iterfind("configuration/nodes/node")]
+    if words[0] not in known:
+        raise failed(
+            f"node {words[0]} does not exist", f"nodes: {' '.join(str(n) for n in known)}", reason="no-such-node"
+        )
+    _inject(session, **{kinds[words[1]]: (words[0],)})
+
+
+def ticket(session: Session, words: list[str]) -> None:
+    if words[1] not in ("grant", "revoke", "activate", "standby"):
+        raise HashellError(
+            WrongArguments(
+                command="cibstatus.ticket",
+                problem=f"invalid ticket state '{words[1]}'",
+                usage="ticket TICKET grant|revoke|activate|standby",
+            )
+        )
+    _inject(session, **{words[1]: (words[0],)})
+
+
+def op(session: Session, words: list[str]) -> None:
+    """Inject a result: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order."""
+    from hashell.model.values.durations import milliseconds
+    from hashell.status.simulation.events import parse_injection
+
+    name, _, interval = words[0].partition(":")
+    if name not in OPERATIONS:
+        raise failed(f"unknown operation '{name}'", f"operations: {' '.join(OPERATIONS)}", reason="invalid-value")
+    resource = words[1]
+    cib = _simulated_status(session).cib
+    element = next((e for e in cib.iter("primitive") if e.get("id") == resource), None)
+    if element is None:
+        raise failed(
+            f"primitive {resource} does not exist", "`resource status` lists the resources", reason="no-such-resource"
+        )
+    rc, state, target = _parse_op_arguments(
+        words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")]
+    )
+    configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
+    span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
+    task = "monitor" if name == "probe" else name
+    injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")
+    if injection is None:
+        raise failed(
+            f"invalid operation '{words[0]}'", "OPERATION[:INTERVAL], such as monitor:10s", reason="invalid-value"
+        )
+    _inject(session, operations=(injection,))
+    if state is not None:
+        _simulated_status(session).set_operation_status(target, resource, task, str(span), str(state))
+
+
+def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
+    """Parse arguments into (return code, operation status, node). Raises HashellError."""
+    rc = state = None
+    target = ""
+    for word in words:
+        if word in nodes and not target:
+            target = word
+        elif rc is None and (word in _RCS or (word.isascii() and word.isdigit())):
+            rc = _RCS[word] if word in _RCS else int(word)
+        elif state is None and word in _STATUS:
+            state = _STATUS[word]
+        elif rc is None:
+            raise failed(
+                f"'{word}' is not an operation result",
+                f"results: {' '.join(_RCS)}, or a number",
+                reason="invalid-value",
+            )
+        else:
+            raise failed(
+                f"'{word}' is neither a node nor a status",
+                f"nodes: {' '.join(nodes)}; status: {' '.join(_STATUS)}",
+                reason="invalid-value",
+            )
+    if not target and len(nodes) == 1:
+        target = nodes[0]
+    if rc is None or not target:
+        raise failed(
+            "missing node name" if rc is not None else "missing operation result",
+            f"nodes: {' '.join(nodes)}" if rc is not None else f"results: {' '.join(_RCS)}",
+            reason="missing-argument",
+        )
+    return rc, state, target
+
+
+def run(session: Session, words: list[str]) -> None:
+    """Print the actions of the next transition for the simulated status."""
+    from hashell.status.simulation.plans import plan_of, score_lines
+
+    _check_arguments(words, "run")
+    cib = _simulated_status(session).cib
+    for line in plan_of(cib).lines():
+        session.out(line)
+    if {"scores", "utilization"} & set(words):
+        for line in score_lines(cib, utilization="utilization" in words, scores="scores" in words):
+            session.out(line)
+
+
+def _check_arguments(words: list[str], command: str) -> None:
+    for word in words:
+        if word not in ("nograph", "scores", "utilization") and word.strip("v"):
+            raise HashellError(
+                WrongArguments(
+                    command=f"cibstatus.{command}",
+                    problem=f"'{word}' is not an option",
+                    usage=f"{command} [nograph] [v…] [scores] [utilization]",
+                )
+            )
+
+
+def simulate(session: Session, words: list[str]) -> None:
+    """Print every action of the next transition in order, and the resulting status."""
+    from hashell.status.simulation.run import Request, Simulation
+    from hashell.status.times import host_now
+
+    _check_arguments(words, "simulate")
+    texts: list[str] = []
+    request = Request(
+        schedule=True, execute=True, show_scores="scores" in words, show_utilization="utilization" in words
+    )
+    work = Simulation(copy.deepcopy(_simulated_status(session).cib), request, host_now(), texts.append, texts.append)
+    work.status()
+    work.decide()
+    work.show_summary()
+    work.execute()
+    session.out("".join(texts).strip("\n"))

@@ -1,0 +1,315 @@
+"""Handlers of the cib level. A shadow CIB is the file shadow.NAME that `source.find_shadow` locates."""
+
+from __future__ import annotations
+
+import copy
+import difflib
+import re
+from collections.abc import Callable
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.atomicfile import write_atomically
+from hashell.authoring.deletion_checks import deleted_resources, resources_of
+from hashell.client.cluster import Cluster
+from hashell.client.connect import open_cluster
+from hashell.client.diagnostics import NotConnected, Note, failed
+from hashell.client.source import FileSource, Source, find_shadow, find_source, list_shadows
+from hashell.grammar.checks.order_cycles import list_order_cycles
+from hashell.grammar.cib import Cib
+from hashell.grammar.configuration import Configuration
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.release import FEATURE_SET
+from hashell.model.schema import schema_names
+from hashell.model.text.xml_format import pretty
+from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
+from hashell.shell.commit_preview import show_disruption
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.outcome import run_and_wait
+from hashell.shell.session import Session
+
+
+def shadow_path(session: Session, name: str) -> Path:
+    """Return the path of a shadow CIB. Raises HashellError for an invalid name."""
+    if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
+        raise failed(f"invalid shadow CIB name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
+    return find_shadow(session.environ(), name)
+
+
+def _require_shadow(session: Session, name: str) -> Path:
+    path = shadow_path(session, name)
+    if not path.is_file():
+        known = shadow_names(session)
+        raise failed(
+            f"there is no shadow CIB {name}",
+            f"available: {' '.join(known)}" if known else "see: cib new",
+            reason="no-such-shadow",
+        )
+    return path
+
+
+def shadow_names(session: Session) -> list[str]:
+    """Return the names of the existing shadow CIBs."""
+    try:
+        return list_shadows(session.environ())
+    except OSError:
+        return []
+
+
+def _source(session: Session) -> Source:
+    """Return the session's cluster, ignoring -c and CIB_shadow."""
+    return find_source(session.base_environ())
+
+
+async def _open_origin(session: Session) -> Cluster:
+    cluster = await open_cluster(_source(session))
+    cluster.purpose = session.command
+    return cluster
+
+
+async def _fetch_origin(session: Session) -> etree._Element:
+    cluster = await _open_origin(session)
+    try:
+        return await cluster.cib()
+    finally:
+        await cluster.close()
+
+
+def _read_origin(session: Session) -> etree._Element:
+    """Return the live CIB, or the last saved one if the cluster is stopped. Raises HashellError."""
+    try:
+        return session.run(_fetch_origin(session))
+    except HashellError as error:
+        return session.connection.read_saved_cib(_source(session), error)
+
+
+def _build_empty_cib() -> etree._Element:
+    """Return an empty CIB, like the one that crm_shadow creates."""
+    cib = etree.Element(
+        "cib",
+        {
+            "crm_feature_set": FEATURE_SET,
+            "validate-with": schema_names()[-1],
+            "epoch": "0",
+            "num_updates": "0",
+            "admin_epoch": "0",
+        },
+    )
+    configuration = etree.SubElement(cib, "configuration")
+    for section in ("crm_config", "nodes", "resources", "constraints"):
+        etree.SubElement(configuration, section)
+    etree.SubElement(cib, "status")
+    return cib
+
+
+def _write(path: Path, cib: etree._Element, with_status: bool) -> None:
+    status = cib.find("status")
+    if status is not None and not with_status:
+        status.clear()
+    try:
+        path.parent.mkdir(mode=0o700, exist_ok=True)
+        write_atomically(path, pretty(cib))
+    except OSError as error:
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
+
+
+def new(session: Session, words: list[str]) -> None:
+    options = [w for w in words if w in ("withstatus", "force", "empty")]
+    names = [w for w in words if w not in options]
+    if len(names) > 1:
+        raise HashellError(
+            WrongArguments(
+                command="cib.new",
+                usage="new [NAME] [withstatus] [force] [empty]",
+                problem=f"'{names[1]}' is not an option",
+            )
+        )
+    name = names[0] if names else "temporary"
+    path = shadow_path(session, name)
+    if path.exists() and names and "force" not in options and not session.options.force:
+        raise failed(
+            f"shadow CIB {name} already exists",
+            f"use it: cib use {name}; or replace it: cib new {name} force",
+            reason="shadow-exists",
+        )
+    try:
+        cib = _build_empty_cib() if "empty" in options else _read_origin(session)
+    except HashellError as error:
+        if isinstance(error.diagnostics[0], NotConnected):
+            raise HashellError(
+                *error.diagnostics,
+                Note(message=f"an empty shadow CIB needs no cluster: cib new {name} empty"),
+                exit_code=error.exit_code,
+            ) from None
+        raise
+    _write(path, cib, "withstatus" in options)
+    _switch(session, name, "created")
+
+
+def _switch(session: Session, name: str, made: str = "") -> None:
+    """Switch to a shadow CIB, or to the live CIB for "". After a single command, explain how to select it again."""
+    session.end_line()
+    session.drop_workspace()
+    session.options.shadow = name
+    if session.one_line:
+        hint = (
+            (f"use it with `hashell -c {name} …`; without -c, commands use the live CIB")
+            if name
+            else ("`hashell …` uses the live CIB")
+        )
+        session.note(f"{name or 'live'} {made}; {hint}" if made else hint)
+    elif made:
+        session.note(f"{name} shadow CIB {made} and in use")
+
+
+def use(session: Session, words: list[str]) -> None:
+    if session.pending:
+        raise failed("there are uncommitted changes", "commit or refresh first", reason="uncommitted-changes")
+    names = [word for word in words if word != "withstatus"]
+    name = names[0] if names else "live"
+    if name != "live":
+        path = _require_shadow(session, name)
+        if "withstatus" in words:
+            _write(path, _replace_status(session.run(_read_cib_file(path)), _read_origin(session)), True)
+    _switch(session, "" if name == "live" else name)
+    session.ignore_shadow = name == "live"
+
+
+def _replace_status(cib: etree._Element, origin: etree._Element) -> etree._Element:
+    """Replace the status section of `cib` with that of `origin`, and return `cib`."""
+    old, state = cib.find("status"), origin.find("status")
+    if old is not None and state is not None:
+        cib.replace(old, state)
+    return cib
+
+
+def _current_shadow(session: Session, words: list[str]) -> str:
+    name = words[0] if words else session.options.shadow or session.environ().get("CIB_shadow", "")
+    if not name:
+        how = f"name one: hashell -c NAME {session.command}" if session.one_line else "cib use NAME"
+        raise failed("no shadow CIB is in use", f"{how}; `cib list` shows the names", reason="no-shadow-in-use")
+    return name
+
+
+def commit(session: Session, words: list[str]) -> ExitCode:
+    name = _current_shadow(session, words)
+    path = _require_shadow(session, name)
+    lost = session.run(_find_running_deleted(session, path))
+    if lost:
+        names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
+        session.confirm(f"The shadow CIB {name} lacks running resources: {names}. Stop and delete them")
+    take = _build_replacement(path, session.run(_read_cib_file(path)))
+    with session.bypass_shadow():
+
+        def send() -> ExitCode:
+            before = session.cib().root
+            after = Cib(copy.deepcopy(before))
+            take(after)
+            _refuse_new_cycles(Cib(before), after, force=session.options.force)
+            show_disruption(session, after.root)
+            confirm_edit(session, before, take)
+            session.connection.change(take)
+            session.note(f"committed the shadow CIB {name} to the cluster")
+            return ExitCode.OK
+
+        return run_and_wait(session, send, always=True)
+
+
+def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
+    """Raise HashellError if the shadow CIB adds an ordering cycle, as other tools may have edited it."""
+    old = list_order_cycles(before)
+    if new := [cycle for cycle in list_order_cycles(after) if cycle not in old and (cycle.fatal or not force)]:
+        raise HashellError(*new)
+
+
+async def _find_running_deleted(session: Session, path: Path) -> list[str]:
+    """Return the running resources that committing a shadow CIB would delete, such as those added after it was made.
+
+    Raises HashellError if there are some and the shadow CIB has no resources at all.
+    """
+    from hashell.status.board.build import read_board
+
+    wanted, cluster = await _read_cib_file(path), await _open_origin(session)
+    try:
+        active = {view.id for view in (await read_board(cluster)).resources if view.nodes}
+        lost = [name for name in deleted_resources(await cluster.cib(), wanted) if name in active]
+    finally:
+        await cluster.close()
+    if lost and not resources_of(wanted):
+        raise failed(
+            f"{path.name} has no resources, but {lost[0]} is running in the cluster: nothing was changed",
+            "`configure erase --force` deletes everything",
+            reason="empty-configuration",
+        )
+    return lost
+
+
+def _build_replacement(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
+    """Return an edit that replaces a CIB's configuration with that of `wanted`. Raises HashellError if it has none."""
+    configuration = wanted.find("configuration")
+    if configuration is None:
+        raise failed(f"{path} has no configuration", reason="invalid-file")
+
+    def take(cib: Cib) -> None:
+        present = cib.root.find("configuration")
+        if present is not None:
+            cib.root.replace(present, copy.deepcopy(configuration))
+        if schema := wanted.get("validate-with"):
+            cib.root.set("validate-with", schema)
+
+    return take
+
+
+def diff(session: Session, words: list[str]) -> None:
+    path = _require_shadow(session, _current_shadow(session, words))
+    ours = Configuration(session.run(_read_cib_file(path))).show(reveal=True).splitlines()
+    theirs = Configuration(_read_origin(session)).show(reveal=True).splitlines()
+    for line in list(difflib.unified_diff(theirs, ours, lineterm=""))[2:]:
+        session.out(line)
+
+
+async def _read_cib_file(path: Path) -> etree._Element:
+    cluster = await open_cluster(FileSource(path))
+    return await cluster.cib()
+
+
+def reset(session: Session, words: list[str]) -> None:
+    path = _require_shadow(session, words[0])
+    _write(path, _read_origin(session), False)
+    session.note(f"copied the configuration of the cluster to {words[0]}")
+
+
+def delete(session: Session, words: list[str]) -> None:
+    path = _require_shadow(session, words[0])
+    if session.options.shadow == words[0]:
+        raise failed(f"{words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
+    try:
+        path.unlink()
+    except OSError as error:
+        raise failed(f"cannot delete {path}: {error.strerror}", reason="cannot-delete") from None
+    session.note(f"{words[0]} shadow CIB deleted")
+
+
+def list_(session: Session, words: list[str]) -> None:
+    for name in shadow_names(session):
+        session.out(name + (" (in use)" if name == session.options.shadow else ""))
+
+
+def import_(session: Session, words: list[str]) -> None:
+    source = Path(words[0])
+    if not source.exists() and words[0].isdigit():
+        from hashell.shell.commands.history_logs import session_records
+
+        source = session_records(session).choose(words[0]).path
+    name = words[1] if len(words) > 1 else source.name.split(".")[0]
+    import_shadow(session, source, name)
+    _switch(session, name, f"imported from {source}")
+
+
+def import_shadow(session: Session, source: Path, name: str) -> None:
+    """Create a shadow CIB from a saved scheduler input or another CIB file. Raises HashellError."""
+    from hashell.status.history.records import read_input
+
+    _write(shadow_path(session, name), read_input(source), True)

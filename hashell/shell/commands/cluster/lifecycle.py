@@ -1,0 +1,393 @@
+"""Handlers that start, stop and report on the cluster services, on real hosts or in an embedded cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Coroutine
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import all_hosts, chosen_hosts, local_hostname, read_local_conf
+from hashell.client.remotenode import own_remote_node
+from hashell.client.source import LiveSource, is_running
+from hashell.client.voter import nodes_to_ask
+from hashell.deploy import node
+from hashell.deploy.machines.unit import set_at_boot
+from hashell.deploy.remotes import connection
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.settings import NodeSettings, embedded_dir
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commands import corosync
+from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.confirmations.outages import confirm_stop, confirm_voter_start
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+from hashell.shell.voters import voters_by_id
+from hashell.shell.waiting import take_baseline, wait_for_startup, wait_for_transition
+from hashell.stack.supervisor.startup_checks import running_pid
+
+if TYPE_CHECKING:
+    from hashell.stack.embedded.cluster import EmbeddedCluster
+
+ALL = "--all"
+_POLL_SECONDS = 0.2
+_SERVING_POLLS = 150
+
+
+def _embedded_directory(session: Session) -> Path:
+    return embedded_dir(session.environ())
+
+
+def open_embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
+    """Return the user's embedded cluster, or None if there is none and `nodes` is not given."""
+    from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
+
+    try:
+        return EmbeddedCluster(_embedded_directory(session), nodes, remotes=remotes)
+    except HashellError as error:
+        said = error.diagnostics[0]
+        if nodes is None and isinstance(said, NoCluster) and not said.reason:
+            return None
+        raise
+
+
+def _find_running_embedded(session: Session) -> EmbeddedCluster | None:
+    """Return the embedded cluster if any of its nodes is running, else None."""
+    cluster = open_embedded(session)
+    return cluster if cluster is not None and any(n.running for n in cluster.status()) else None
+
+
+def _parse_count(text: str, usage: str, of: str) -> int:
+    """Parse a count of nodes. Raises HashellError if it is not a number."""
+    if not text.isdecimal():
+        command = f"cluster.{usage.partition(' ')[0]}"
+        problem = f"'{text}' is not a number of {of}"
+        raise HashellError(WrongArguments(command=command, usage=usage, problem=problem))
+    return int(text)
+
+
+def _parse_node_arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
+    """Return the node count of --embedded (default 3, None without the option), and the node names or --all.
+
+    Raises HashellError.
+    """
+    names = [*words, ALL] if words.has(ALL) else list(words)
+    if not words.has("--embedded"):
+        return None, names
+    count = words.get("--embedded")
+    if count.startswith(("node", "remote")):  # the number was omitted, and a node's name follows
+        return 3, [count, *names]
+    return _parse_count(count, f"{command} [--embedded [N]] [--all|NODE…]", "nodes"), names
+
+
+def start(session: Session, words: Arguments) -> ExitCode:
+    usage = "start --embedded [N] --remotes N"
+    remotes = _parse_count(words.get("--remotes"), usage, "remote nodes") if words.has("--remotes") else None
+    count, names = _parse_node_arguments(words, "start")
+    session.end_line()
+    wanted = count is not None or remotes is not None or names or not _is_node()
+    cluster = open_embedded(session, count, remotes) if wanted else None
+    if cluster is None:
+        confirm_voter_start(session, names)
+        session.end_line()
+        return _control_hosts(session, "start", names)
+    names = _explicit_names(names)
+    baseline = take_baseline(session) if session.options.wait else None
+    session.end_line()
+    for name in names:
+        _switch_nodes(session, cluster, cluster.start_node(name))
+        session.note(f"{name} is started")
+    if not names:
+        if cluster.is_new:
+            forget_changes(cluster.node_settings(cluster.names[0]))
+        _switch_nodes(session, cluster, cluster.start())
+        session.run(_wait_for_cibs(cluster))
+        _report_started(session, cluster)
+    return wait_for_transition(session, baseline or take_baseline(session)) if session.options.wait else ExitCode.OK
+
+
+def _switch_nodes(session: Session, cluster: EmbeddedCluster, work: Coroutine[Any, Any, object]) -> None:
+    """Start or stop embedded nodes with `work`, and count a change if other nodes run afterwards than before."""
+
+    def list_running() -> list[str]:
+        return [*filter(cluster.node_running, cluster.names), *filter(cluster.remotes.running, cluster.remotes.names)]
+
+    before = list_running()
+    try:
+        session.run(work)
+    finally:
+        if list_running() != before:
+            session.connection.count_change()
+
+
+def forget_changes(node: NodeSettings) -> None:
+    """Delete the rollback log of a cluster that no longer exists."""
+    from hashell.client.undo.record import Record
+
+    Record(LiveSource(node)).forget()
+
+
+def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
+    from hashell.stack.embedded.layout import own_agents
+
+    session.note(f"{len(cluster.names)} embedded nodes are running: {' '.join(cluster.names)}")
+    if remotes := cluster.remotes.names:
+        plan = cluster.plan
+        statements = [connection.statement(name, plan.address(name), str(plan.port)) for name in remotes]
+        SessionCluster(session).configure("\n".join(statements))
+        session.note(f"{len(remotes)} remote nodes are running: {remotes[0]} to {remotes[-1]}")
+    typed = "" if session.interactive else "hashell "
+    example = "" if _has_services(session) else f", or {typed}configure load update examples/web-cluster.crm"
+    session.note(f"next: {typed}status, {typed}monitor{example}")
+    session.note(f"custom agents: {own_agents(cluster.base)}/PROVIDER/NAME is ocf:PROVIDER:NAME")
+
+
+def _has_services(session: Session) -> bool:
+    """Return whether the user has configured resources, which loading an example might overwrite."""
+    try:
+        query = session.cib().query
+    except HashellError:  # the nodes are still starting
+        return False
+    return any(not (agent.is_fencing or agent.is_remote) for agent in map(query.agent, query.primitives()))
+
+
+def _is_node() -> bool:
+    """Return whether this host is a real cluster node, which `start` prefers to an embedded cluster."""
+    return NodeSettings().corosync_conf.exists()
+
+
+def _explicit_names(names: list[str]) -> list[str]:
+    """Return the named nodes, or [] for all nodes."""
+    return [] if ALL in names else names
+
+
+def refuse_on_remote_node(session: Session, command: str) -> None:
+    """Raise HashellError if this host is a remote node, suggesting to run `command` on a cluster member."""
+    if (own := session.run(own_remote_node(NodeSettings()))) is not None:
+        raise own.refusal(command)
+
+
+def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
+    """Start, stop or restart (`verb`) the cluster services on the named hosts, by default this one.
+
+    agreed: the user has accepted any outage; otherwise each host checks for one itself.
+    """
+    if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
+        session.note(f"this host is {own.words}; its daemon is running")
+        return ExitCode.OK
+    refuse_on_remote_node(session, f"resource {verb} NODE")
+    if names:
+        hosts, voters = chosen_hosts(session.environ(), _explicit_names(names)), voters_by_id(session).values()
+        node.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
+    elif verb == "start":
+        node.start(session.tell)
+    else:
+        node.stop(session.tell)
+    return ExitCode.OK
+
+
+async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
+    """Wait until every node's CIB is readable, so that the next command finds the cluster."""
+    for name in cluster.names:
+        for _ in range(_SERVING_POLLS):
+            if is_running(cluster.node_settings(name)) or not cluster.node_running(name):
+                break
+            await asyncio.sleep(_POLL_SECONDS)
+
+
+def _warn_of_unstored_changes(session: Session) -> None:
+    """Warn of nodes that hold their latest configuration only in memory. A hung daemon must not delay the stop."""
+    from hashell.client.connect import open_cluster
+    from hashell.client.durability import describe_storage_problems
+
+    async def warn() -> None:
+        async with asyncio.timeout(3.0):
+            cluster = await open_cluster(session.connection.place())
+            try:
+                session.tell(*describe_storage_problems(each for each in await cluster.storage_reports() if each.error))
+            finally:
+                await cluster.close()
+
+    with contextlib.suppress(HashellError, TimeoutError):
+        session.run(warn())
+
+
+def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
+    """Have the user confirm any outage from stopping the nodes. Return False if this host cannot predict the effect.
+
+    Raises HashellError if the user declines.
+    """
+    _warn_of_unstored_changes(session)
+    every = ALL in names or (cluster is not None and not names)
+    return every or confirm_stop(session, names or [local_hostname()])
+
+
+def stop(session: Session, words: Arguments) -> ExitCode:
+    _, names = _parse_node_arguments(words, "stop")
+    cluster = open_embedded(session) if names else _find_running_embedded(session)
+    return _stop(session, cluster, names, agreed=_confirm_stop(session, cluster, names))
+
+
+def _stop(session: Session, cluster: EmbeddedCluster | None, names: list[str], *, agreed: bool) -> ExitCode:
+    session.end_line()
+    if cluster is None:
+        return _control_hosts(session, "stop", names, agreed=agreed)
+    names = _explicit_names(names)
+    for name in names:
+        _switch_nodes(session, cluster, cluster.stop_node(name))
+        session.note(f"{name} is stopped")
+    if not names:
+        session.note(f"stopping {' '.join(cluster.names)}; resources are stopped first")
+        _switch_nodes(session, cluster, cluster.stop())
+        session.note("the embedded cluster is stopped; its configuration is kept")
+    return ExitCode.OK
+
+
+def restart(session: Session, words: Arguments) -> ExitCode:
+    cluster = _find_running_embedded(session)
+    if cluster is None:
+        _check_restart(session, words)
+    count, names = _parse_node_arguments(words, "restart")
+    is_specific = bool(names) or count is not None
+    agreed = _confirm_stop(session, cluster, names)
+    if cluster is None and is_specific:
+        return _control_hosts(session, "restart", names, agreed=agreed)
+    _stop(session, cluster, names, agreed=agreed)
+    if cluster is None:
+        return start(session, Arguments())
+    return start(session, words if is_specific else Arguments(options=[("--embedded", str(len(cluster.names)))]))
+
+
+def _check_restart(session: Session, words: Arguments) -> None:
+    """Raise HashellError if a node's configuration files would prevent it from starting again."""
+    from hashell.deploy.ring.conffile import check_files
+
+    names = _parse_node_arguments(words, "restart")[1]
+    if names:
+        check_files(session.tell, chosen_hosts(session.environ(), _explicit_names(names)))
+    elif _is_node():
+        check_files(session.tell, [h for h in all_hosts(session.environ()) if h.local])
+
+
+def kill(session: Session, words: list[str]) -> None:
+    """Simulate a power failure of an embedded node."""
+    cluster = open_embedded(session)
+    if cluster is None:
+        raise failed(
+            "cluster kill is for embedded nodes, and there are none",
+            "to power off a real node: node fence NODE",
+            reason="embedded-cluster-required",
+        )
+    session.end_line()
+    session.run(cluster.kill_node(words[0]))
+    session.connection.count_change()
+    session.note(f"simulated a power failure of {words[0]}; `status` shows the recovery")
+
+
+def destroy(session: Session, words: list[str]) -> ExitCode:
+    cluster = open_embedded(session)
+    if cluster is None:
+        node = NodeSettings().corosync_conf.exists()
+        leave = "to remove a real node, run on another node: hashell cluster remove NODE"
+        raise failed(
+            "there is no embedded cluster", leave if node else "nothing to delete", reason="embedded-cluster-required"
+        )
+    session.end_line()
+    session.confirm(f"Delete the embedded cluster in {cluster.base} with its configuration")
+    _switch_nodes(session, cluster, cluster.stop())
+    forget_changes(cluster.node_settings(cluster.names[0]))
+    cluster.remove()
+    session.connection.count_change()
+    with contextlib.suppress(OSError):  # keep any files that hashell did not create
+        cluster.base.rmdir()
+    session.note("the embedded cluster and its configuration are deleted")
+    return ExitCode.OK
+
+
+def status(session: Session, words: list[str]) -> ExitCode:
+    cluster = open_embedded(session)
+    running = False
+    for one in cluster.status() if cluster is not None else []:
+        state = f"running, {one.processes} processes" if one.running else "stopped"
+        session.out(f"embedded {one.name} ({one.address}): {state}")
+        running = running or one.running
+    if cluster is not None:
+        for name in cluster.remotes.names:
+            session.out(f"embedded {name}: {'running' if cluster.remotes.running(name) else 'stopped'}")
+    if (own := session.run(own_remote_node(NodeSettings()))) is not None:
+        session.out(f"this host: {own.words}")
+        return ExitCode.OK if running or own.name else ExitCode.NOT_RUNNING
+    state, here = _describe_local_state(NodeSettings())
+    session.out(f"this host: {state}")
+    if here:
+        _print_link_status(session)
+    return ExitCode.OK if running or here else ExitCode.NOT_RUNNING
+
+
+def _describe_local_state(own: NodeSettings) -> tuple[str, bool]:
+    """Return a description of this host's cluster state, and whether it is an active member."""
+    if is_running(own):
+        return "running", True
+    if not own.corosync_conf.exists():
+        return "not a cluster node", False
+    ask = nodes_to_ask(own)
+    if not running_pid(own):
+        return f"stopped{'; it only votes' if ask else ''}", False
+    return ("running; it votes, and runs no resources", True) if ask else ("starting", False)
+
+
+def _print_link_status(session: Session) -> None:
+    """Print the cluster name and link status, or the error if the user may not read them."""
+    own = read_local_conf(NodeSettings())
+    if own is not None:
+        session.out(f"cluster: {own.cluster}")
+    try:
+        corosync.status(session, [])
+    except HashellError as error:
+        session.tell(*error.diagnostics)
+
+
+def wait(session: Session, words: list[str]) -> ExitCode:
+    text = words[0] if words else "60"
+    if not text.isdigit():
+        raise HashellError(
+            WrongArguments(
+                command="cluster.wait_for_startup",
+                usage="wait_for_startup [SECONDS]",
+                problem=f"'{text}' is not a number of seconds",
+            )
+        )
+    settings = NodeSettings()
+    if running_pid(settings) and nodes_to_ask(settings):
+        session.note("this host is a voter and is running; there are no resources to wait for")
+        return ExitCode.OK
+    return wait_for_startup(session, float(text))
+
+
+def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:
+    hosts = chosen_hosts(session.environ(), words)
+    if not words and not words.has(ALL):
+        hosts = [host for host in hosts if host.local]
+    if not hosts:
+        raise failed(
+            "this host is not a node of the cluster", f"name a node: cluster {verb} NODE", reason="not-in-cluster"
+        )
+    if hosts[0].settings.embedded:
+        raise failed(
+            "embedded nodes are not started at boot",
+            "start them by hand: cluster start --embedded",
+            reason="unsupported-on-embedded",
+        )
+    set_at_boot(session.tell, hosts, wanted=verb == "enable")
+    return ExitCode.OK
+
+
+def enable(session: Session, words: Arguments) -> ExitCode:
+    return _set_autostart(session, words, "enable")
+
+
+def disable(session: Session, words: Arguments) -> ExitCode:
+    return _set_autostart(session, words, "disable")

@@ -1,0 +1,99 @@
+"""The handler of `cluster migrate`, which switches nodes between Pacemaker and hashell."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host
+from hashell.deploy.migration import preflight, saved_job
+from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.stacks import STACKS
+from hashell.deploy.migration.switch_stack import SwitchStack
+from hashell.lightclass import dataclass, field, replace
+from hashell.model.cib.feature_set import pinned_feature_set
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.settings import NodeSettings
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commands.cluster.rolling_job import Job, check_job, check_names, member_hosts, run_job
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+
+_USAGE = "migrate [-y] [--check] [--maintenance] --to hashell|pacemaker [NODE…]; or: migrate --finish"
+_CHECK, _MAINTENANCE, _FINISH = "--check", "--maintenance", "--finish"
+
+
+@dataclass
+class _MigrateArguments:
+    """The parsed arguments of `cluster migrate`."""
+
+    to: str = ""
+    names: list[str] = field(default_factory=list)
+    flags: set[str] = field(default_factory=set)
+
+
+def migrate(session: Session, words: Arguments) -> ExitCode:
+    typed, begun, hosts = _parse(words), saved_job.read(NodeSettings()), member_hosts(session)
+    if _FINISH in typed.flags:
+        return _finish(session, begun)
+    check_names(typed.names, hosts)
+    ordered = _build_request(typed, begun, hosts)
+    after = STACKS[ordered.work]
+    job = Job(
+        ordered,
+        SwitchStack(after),
+        lambda cib, conf, machines: preflight.check_stack_switch(cib, conf, machines, after),
+        lambda cib: preflight.required_files(cib, after),
+    )
+    if _CHECK in typed.flags:
+        return check_job(session, hosts, job, session.options.form)
+    return run_job(session, hosts, job, begun=begun is not None)
+
+
+def _finish(session: Session, begun: RollingJob | None) -> ExitCode:
+    """Release the feature set, which was held back so that nodes could return to an older Pacemaker."""
+    if begun is not None:
+        raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
+    held = pinned_feature_set(session.cib().root)
+    if not held:
+        session.note("the cluster already uses the newest feature set that its nodes support")
+        return ExitCode.OK
+    session.confirm(f"After this, no node can return to the older Pacemaker (feature set {held}). Continue")
+    session.run(session.cluster().release_feature_set())
+    session.note("the cluster now uses the newest feature set that its nodes support")
+    return ExitCode.OK
+
+
+def _parse(words: Arguments) -> _MigrateArguments:
+    """Parse the arguments of `cluster migrate`. Raises HashellError."""
+    found = _MigrateArguments(words.get("--to"), list(words), set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH))))
+    if words.has("--to") and found.to not in STACKS:
+        raise _usage_error(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
+    if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
+        raise _usage_error(f"positional arguments are node names; use --to {stack}")
+    return found
+
+
+def _usage_error(problem: str) -> HashellError:
+    return HashellError(WrongArguments(command="cluster.migrate", usage=_USAGE, problem=problem))
+
+
+def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
+    """Return the migration to run: a new one, or the interrupted one, possibly reversed. Raises HashellError."""
+    if begun is not None and begun.work not in STACKS:
+        raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
+    known = [host.name for host in hosts]
+    to = typed.to or (begun.work if begun is not None else "")
+    if not to:
+        raise _usage_error("missing target stack: use --to hashell or --to pacemaker")
+    if begun is None:
+        return RollingJob(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
+    names = typed.names or (list(begun.nodes) if to == begun.work else known)
+    if begun.turn in known and begun.turn not in names:
+        raise failed(
+            f"the migration of {begun.turn} was interrupted and must be finished first",
+            f"add {begun.turn} to the nodes",
+            reason="operation-unfinished",
+        )
+    return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)

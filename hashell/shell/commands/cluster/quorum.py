@@ -1,0 +1,34 @@
+"""The handler of `cluster unblock`."""
+
+from __future__ import annotations
+
+from hashell.client.diagnostics import Warned
+from hashell.health.unblock import plan_unblock
+from hashell.health.unblock import unblock as carry_out
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.goals import Goal, State
+from hashell.shell.session import Session
+from hashell.shell.waiting import take_baseline, wait_for_transition
+
+
+def unblock(session: Session, words: Arguments) -> ExitCode:
+    """Fence or confirm the nodes that wait_for_all is waiting for, then wait until the resources have started."""
+    plan = session.run(plan_unblock(session.cluster(), is_confirmed=words.has("--confirm-down")))
+    if plan is None:
+        session.note("this partition has quorum; nothing to do")
+        return ExitCode.OK
+    if names := " ".join(plan.nodes):
+        message = (
+            f"{names} may hold newer data and a newer configuration: if it ran alone after this node went down, "
+            "starting here can lose those changes"
+        )
+        session.tell(Warned(message=message, hint="check the state of DRBD and of replicated databases first"))
+        confirm = f"If {names} is still running, resources will run twice. Is it powered off"
+        session.confirm(confirm if plan.is_confirmed else f"Fence {names} and start the resources here")
+    baseline = take_baseline(session)
+    session.run(carry_out(session.cluster(), plan, session.note))
+    session.connection.count_change()
+    session.note("this partition has quorum; no setting was changed, and wait_for_all applies again at the next start")
+    goals = [Goal(view.id, State.CONFIGURED) for view in session.board().resources if not view.depth]
+    return wait_for_transition(session, baseline, goals=goals)

@@ -1,0 +1,101 @@
+"""Handlers of `cluster add-remote` and `cluster remove-remote`."""
+
+from __future__ import annotations
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, all_hosts, parse_ssh_host
+from hashell.client.voter import resource_hosts
+from hashell.deploy.plan import execute_plan
+from hashell.deploy.remotes import add_remote, remove_remote
+from hashell.deploy.remotes.add_remote import RemoteOptions
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commands.cluster.lifecycle import refuse_on_remote_node
+from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.confirmations.outages import describe_outage
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+
+_ADD = "add-remote [-y] [-q] [-n NAME] [-i ADDRESS] [-p PORT] HOST"
+_REMOVE = "remove-remote [-y] [-F] NODE [HOST]"
+
+
+def _usage_error(usage: str, problem: str) -> HashellError:
+    return HashellError(WrongArguments(command=f"cluster.{usage.partition(' ')[0]}", usage=usage, problem=problem))
+
+
+def _members(session: Session, command: str, embedded: str) -> list[Host]:
+    """Return the cluster members that are not voters.
+
+    Raises HashellError on a remote node, which cannot run `command`, and on an embedded cluster, with the hint
+    `embedded`.
+    """
+    refuse_on_remote_node(session, command)
+    hosts = all_hosts(session.environ())
+    if hosts[0].settings.embedded:
+        raise failed(
+            "the remote nodes of an embedded cluster all run on this host", embedded, reason="unsupported-on-embedded"
+        )
+    return resource_hosts(hosts)
+
+
+def add(session: Session, words: Arguments) -> ExitCode:
+    if len(words) != 1:
+        raise _usage_error(_ADD, "expected one host")
+    port = words.get("--port")
+    if port and not (port.isdigit() and 0 < int(port) < 65536):
+        raise _usage_error(_ADD, f"invalid port '{port}'")
+    options = RemoteOptions(
+        words[0],
+        name=words.get("--name"),
+        address=words.get("--interface"),
+        port=port,
+        terminal=session.terminal and not session.options.decline,
+    )
+    members = _members(
+        session, f"cluster add-remote {words[0]}", "create them at start: cluster start --embedded 3 --remotes 5"
+    )
+    running = SessionCluster(session)
+    found = add_remote.inspect_candidate(session.tell, running, members, options)
+    if found.is_done:
+        session.note(f"{found.name} is a remote node already, and {found.state}")
+        return ExitCode.OK
+    if found.name != found.host.name.partition(".")[0] and not options.name:
+        session.note(
+            f"the node will be named {found.name}, the host name of {found.host.name}; use -n NAME to override"
+        )
+    plan = add_remote.plan(running, found)
+    if not words.has("--quiet"):
+        for line in plan.lines():
+            session.out(line)
+    session.confirm(f"Make {found.host.name} a remote node", yes=words.has("--yes"))
+    return execute_plan(plan, session.tell)
+
+
+def _services(session: Session, name: str) -> list[str]:
+    """Return the primitives that the cluster believes to be running on a node."""
+    return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
+
+
+def remove(session: Session, words: Arguments) -> ExitCode:
+    if len(words) not in (1, 2):
+        raise _usage_error(_REMOVE, "expected one node")
+    force = session.options.force or words.has("--force")
+    name = words[0]
+    _members(session, f"cluster remove-remote {name}", f"resource stop {name}, then: configure delete {name}")
+    running = SessionCluster(session)
+    node = remove_remote.find(running, name)
+    host = parse_ssh_host(words[1]) if len(words) == 2 else remove_remote.host_of(node)
+    found = remove_remote.inspect_if_reachable(node, host, force=force)
+    services = _services(session, node.name)
+    running.check_leaves_nothing(session.cib().root, node.name)
+    if found is None:
+        remove_remote.check_absent(running, node, services)
+    plan = remove_remote.plan(running, node, host, found, services)
+    if not words.has("--quiet"):
+        for line in plan.lines():
+            session.out(line)
+    lost = describe_outage(session, [node.name])
+    session.confirm(f"This removes {node.name} from the cluster{lost}. Continue", yes=force or words.has("--yes"))
+    return execute_plan(plan, session.tell)

@@ -1,0 +1,235 @@
+"""Handlers of `cluster init`, `join`, `remove` and `rename`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
+from hashell.deploy import cluster_init, cluster_join, cluster_remove, stages
+from hashell.deploy.machines import packages
+from hashell.deploy.migration import releases
+from hashell.deploy.node import is_cluster_running
+from hashell.deploy.options import Options
+from hashell.deploy.plan import execute_plan
+from hashell.deploy.ring import conffile, quorumdevice
+from hashell.deploy.sbd import setup as sbdsetup
+from hashell.grammar.checks.fence_race import RACE
+from hashell.grammar.edit.node_references import find_exclusive_references
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.settings import NodeSettings
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commands import corosync
+from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
+from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.setup_options import parse_options, setup_usage_error
+from hashell.shell.commands.confirmations.outages import describe_outage
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+from hashell.status.ring.services import node_lists_of
+
+
+def _options(session: Session, words: Arguments, command: str) -> Options:
+    options = parse_options(words, command)
+    options.terminal = session.terminal and not session.options.decline
+    options.force = session.options.force
+    return options
+
+
+# -- a new cluster -----------------------------------------------------------------------------------------------
+
+
+def init(session: Session, words: Arguments) -> ExitCode:
+    """Create a cluster from this host and the hosts given with -N."""
+    if words.has("--embedded") or words.has("--remotes"):
+        if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
+            raise setup_usage_error("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
+        return lifecycle.start(session, words)
+    options = _options(session, words, "init")
+    lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
+    if options.stage not in ("", "corosync"):
+        return _run_init_stage(session, options)
+    path = NodeSettings().corosync_conf
+    old = cluster_init.read_existing_cluster()
+    if old is not None and not (
+        options.yes or session.ask(f"{path} exists: create a new cluster and keep a backup of the old file")
+    ):
+        raise failed(
+            f"{path} exists, so this host is in a cluster already",
+            "`cluster init -y` creates a new cluster and keeps the old file; `cluster start` starts the existing one",
+            reason="already-in-cluster",
+        )
+    if old is not None and cluster_init.is_already_created(old, options):
+        return _resume_existing(session, options)
+    cluster_init.check_stopped(old)
+    running, others = SessionCluster(session), cluster_init.prepare_other_hosts(session.tell, options)
+    if options.install:
+        packages.install_missing(session.tell, [this_host(), *others], "hashelld")
+    text = cluster_init.new_conf(session.tell, options, others)
+    disks = _disks(session, options, [this_host(), *others]) if options.disks else None
+    lifecycle.forget_changes(NodeSettings())
+    return execute_plan(cluster_init.plan(running, options, text, others, disks), session.tell)
+
+
+def _disks(session: Session, options: Options, hosts: list[Host]) -> sbdsetup.Setup:
+    slow = bool(options.device)
+    return sbd.confirm_overwrite(
+        session, sbdsetup.new_setup(session.tell, hosts, options.disks, options.watchdog, quorum_device=slow)
+    )
+
+
+def _resume_existing(session: Session, options: Options) -> ExitCode:
+    settings = NodeSettings()
+    session.note(
+        f"cluster {options.cluster} already exists on this host and is left unchanged; to recreate it: cluster stop, "
+        f"then remove {settings.corosync_conf}"
+    )
+    if options.stage:
+        return ExitCode.OK
+    if not is_cluster_running(settings):
+        lifecycle.start(session, Arguments())
+    return SessionCluster(session).settle()
+
+
+def _run_init_stage(session: Session, options: Options) -> ExitCode:
+    """Run one stage of `cluster init`, other than `corosync`, which `init` handles itself. Raises HashellError."""
+    running = SessionCluster(session)
+    if options.stage == "sbd":
+        return sbd.add(session, options.disks, options.watchdog)
+    if options.stage == "qdevice":
+        hosts = all_hosts(session.environ())
+        return quorumdevice.add(session.tell, running, hosts, options.device, options.heuristics)
+    if options.stage == "ssh":
+        return execute_plan(stages.plan_init_ssh(options), session.tell)
+    if options.stage == "cluster":
+        return execute_plan(stages.plan_first_start(running, options), session.tell)
+    if options.stage == "admin":
+        return execute_plan(stages.plan_admin_ip(running, options), session.tell)
+    return _run_shared_stage(session, options)
+
+
+def _run_shared_stage(session: Session, options: Options) -> ExitCode:
+    """Run a stage that `init` and `join` share: firewalld or csync2."""
+    if options.stage == "firewalld":
+        return execute_plan(stages.plan_firewall(), session.tell)
+    session.note("csync2 is not needed: files are copied over ssh (corosync push, cluster copy)")
+    return ExitCode.OK
+
+
+# Adding and removing nodes
+
+
+def join(session: Session, words: Arguments) -> ExitCode:
+    """Add this host to the cluster of the node given with -c."""
+    options = _options(session, words, "join")
+    lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
+    if not options.contact and options.stage not in ("firewalld", "csync2"):
+        raise setup_usage_error("join", "-c is missing: name a node of the cluster to join")
+    if options.stage in ("firewalld", "csync2"):
+        return _run_shared_stage(session, options)
+    if options.stage in ("ssh", "ssh_merge"):
+        return execute_plan(stages.plan_join_ssh(options, own_keys=options.stage == "ssh"), session.tell)
+    running = SessionCluster(session)
+    found = cluster_join.inspect_target(session.tell, options)
+    if found.is_done(running):
+        if options.voter and local_hostname() not in found.text.voters():
+            hint = f"`cluster remove {local_hostname()}` on another node, then join it again"
+            raise failed(
+                f"{local_hostname()} is a full node of cluster {found.text.cluster}, not a voter",
+                hint,
+                reason="wrong-node-type",
+            )
+        session.note(f"{local_hostname()} is a node of cluster {found.text.cluster} already")
+        if found.voter and not options.voter:
+            session.note(
+                f"it is a voter; to run resources: `cluster remove {local_hostname()}` on another node, then join again"
+            )
+        return ExitCode.OK if found.voter else cluster_join.settle(session.tell, running)
+    if not options.quiet:
+        for line in cluster_join.plan(running, options, found).lines():
+            session.out(line)
+    session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)
+    if options.install:
+        packages.install_missing(session.tell, [this_host()], "hashelld")
+    code = cluster_join.join(session.tell, running, options, found)
+    if options.install:  # root now has SSH access to all nodes
+        packages.install_missing(session.tell, found.others, "hashell")
+    session.tell(*releases.version_skew_warnings(releases.query_releases([found.contact, this_host()])))
+    if not found.voter:
+        _warn_if_unfenceable(session)
+    return code
+
+
+def _warn_if_unfenceable(session: Session) -> None:
+    """Warn if the existing fence devices do not cover this newly joined node."""
+    from hashell.client.fencedevices import suggest_device_command
+
+    me = local_hostname()
+    try:
+        if any(node == me and not lack.device for node, lack in session.board().unfenced):
+            command = suggest_device_command(session.cib().root, me)
+            message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
+            session.tell(Warned(message=message, hint=f"`{command}`; see `help Fencing`"))
+    except HashellError:
+        return  # the join succeeded, and `cluster health` reports this too
+
+
+def remove(session: Session, words: Arguments) -> ExitCode:
+    """Permanently remove nodes or, with --qdevice, the quorum device."""
+    names = list(dict.fromkeys(filter(None, [*words.values("--cluster-node"), *words])))
+    lifecycle.refuse_on_remote_node(session, "cluster remove")
+    running = SessionCluster(session)
+    if words.has("--qdevice") and not names:
+        return quorumdevice.remove(session.tell, running, all_hosts(session.environ()))
+    if words.has("--qdevice") or not names:
+        problem = "'--qdevice' cannot be combined with a node" if names else "no node named"
+        raise HashellError(WrongArguments(command="cluster.remove", usage="remove [-y] [-F] NODE…", problem=problem))
+    force = session.options.force or words.has("--force")
+    hosts = all_hosts(session.environ())
+    begun = _find_partly_removed(session, {*names} - {host.name for host in hosts})
+    listed = [name for name in names if name not in [host.name for host in begun]]
+    gone = [*begun, *(chosen_hosts(session.environ(), listed) if listed else ())]
+    hosts += begun
+    cluster_remove.check(gone, hosts, force=force)
+    if not force and not words.has("--yes"):
+        goes = f"{describe_outage(session, names)}{_describe_deletions(session, names)}"
+        session.confirm(f"This removes {', '.join(names)} from the cluster{goes}. Continue")
+    cluster_remove.remove(session.tell, running, hosts, names, force=force)
+    with suppress(HashellError):  # this host may be the one that was removed
+        if corosync.has_fence_race(session):
+            session.tell(Warned(message=RACE[0], hint=RACE[1]))
+    return ExitCode.OK
+
+
+def _find_partly_removed(session: Session, names: Collection[str]) -> list[Host]:
+    """Return the named hosts, already gone from corosync.conf, that the CIB or the running node list still has."""
+    try:
+        lists = session.run(node_lists_of(session.cluster().source)) if names else None
+        known = {*session.cib().member_names(), *lists.ring} if lists is not None else set()
+    except HashellError:
+        return []
+    return [Host(name, NodeSettings()) for name in names if name in known]
+
+
+def _describe_deletions(session: Session, names: list[str]) -> str:
+    """Return a prompt clause that lists the objects to be deleted with the nodes, or "" if none are known."""
+    try:
+        cib = session.cib()
+    except HashellError:
+        return ""
+    found = [traced for name in names for traced in find_exclusive_references(cib, name)]
+    return (
+        (f", and deletes the objects that concern only {'it' if len(names) == 1 else 'them'}: {' '.join(found)}")
+        if found
+        else ""
+    )
+
+
+def rename(session: Session, words: list[str]) -> None:
+    """Change the cluster name in corosync.conf and in the cluster-name property."""
+    hosts, own = all_hosts(session.environ()), corosync.own_host(session)
+    corosync_conf.show_and_apply(
+        session, conffile.plan_name(session.tell, SessionCluster(session), hosts, own, words[0])
+    )

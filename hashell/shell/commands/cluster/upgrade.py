@@ -1,0 +1,181 @@
+"""The handler of `cluster upgrade`, which installs a release or runs a command on one node at a time."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import time
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from hashell.client.diagnostics import CommandFailed, failed
+from hashell.client.hosts import Host, all_hosts, last_line
+from hashell.deploy.machines import packages
+from hashell.deploy.migration import preflight, releases, saved_job
+from hashell.deploy.migration.facts import Facts
+from hashell.deploy.migration.install_wheel import InstallWheel
+from hashell.deploy.migration.restart import Restart
+from hashell.deploy.migration.run_command import RunCommand
+from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.stacks import HASHELL
+from hashell.grammar.cib import Cib
+from hashell.lightclass import dataclass, field
+from hashell.model.cib.version import compare_feature_sets
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.release import VERSION
+from hashell.model.rolling_markers import INSTALL, RUN
+from hashell.settings import NodeSettings
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commands.cluster.rolling_job import Job, check_job, check_names, member_hosts, run_job
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+
+_USAGE = "upgrade [-y] [--check] [--maintenance] WHEEL|FOLDER|--run COMMAND [--reboot]|--restart|--install [NODE…]"
+_CHECK, _MAINTENANCE, _REBOOT, _RESTART = "--check", "--maintenance", "--reboot", "--restart"
+_INSTALL = "--install"
+
+
+@dataclass
+class _UpgradeArguments:
+    """The parsed arguments of `cluster upgrade`."""
+
+    command: str = ""
+    names: list[str] = field(default_factory=list)
+    flags: set[str] = field(default_factory=set)
+
+
+def upgrade(session: Session, words: Arguments) -> ExitCode:
+    typed, begun, hosts = _parse(words), saved_job.read(NodeSettings()), member_hosts(session)
+    if _INSTALL in typed.flags:
+        return _install_from_repository(session, typed.names)
+    ordered = _build_request(typed, begun, hosts)
+    if ordered.work == RUN:
+        job = Job(ordered, RunCommand(ordered.what, ordered.ident, reboot=ordered.reboot), _check_for_command)
+    elif ordered.what:
+        job = Job(ordered, InstallWheel(Path(ordered.what)), _check_for_install)
+    else:
+        job = Job(ordered, Restart(), lambda *_: (), alone=True)
+    if _CHECK in typed.flags:
+        return check_job(session, hosts, job, session.options.form)
+    return run_job(session, hosts, job, begun=begun is not None)
+
+
+def _parse(words: Arguments) -> _UpgradeArguments:
+    """Parse the arguments of `cluster upgrade`. Raises HashellError."""
+    flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL)))
+    found = _UpgradeArguments(words.get("--run"), list(words), flags)
+    if words.has("--run") and not found.command:
+        raise _usage_error("--run needs a command")
+    if _REBOOT in found.flags and not found.command:
+        raise _usage_error("--reboot requires --run")
+    if _RESTART in found.flags and found.command:
+        raise _usage_error("--restart cannot be combined with --run, which already restarts the nodes")
+    if _INSTALL in found.flags and (found.command or len(found.flags) > 1):
+        raise _usage_error("--install cannot be combined with other options")
+    return found
+
+
+def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode:
+    """Install the packages of this host's release on the other hosts, one at a time. Raises HashellError."""
+    hosts = all_hosts(session.environ())  # including voters
+    check_names(names, hosts)
+    chosen = [host for host in hosts if not names or host.name in names]
+    found = releases.query_releases(chosen)
+    if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:
+        raise failed(
+            f"{newer[0].name} has hashell {newer[0].installed}, which is newer than {VERSION} on this host",
+            f"run it on {newer[0].name}: cluster upgrade --install",
+            reason="unsupported-version",
+        )
+    former = [one.name for one in found if one.installed != VERSION]
+    if former:
+        session.confirm(f"Install hashell {VERSION} on {', '.join(former)}, one after the other")
+    for host in chosen:
+        if host.name in former:
+            packages.upgrade_packages(session.tell, host)
+    after = releases.query_releases(chosen) if former else found
+    session.tell(*releases.version_skew_warnings(after))
+    away = [host.name for host in chosen if host.name not in [one.name for one in after]]
+    if away:
+        raise failed(
+            f"{' '.join(away)}: unreachable, so not upgraded",
+            "repeat the command when it is back",
+            reason="host-unreachable",
+        )
+    session.note(f"{' '.join(one.name for one in after)}: hashell {VERSION} is installed")
+    return ExitCode.OK
+
+
+def _usage_error(problem: str) -> HashellError:
+    return HashellError(WrongArguments(command="cluster.upgrade", usage=_USAGE, problem=problem))
+
+
+def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
+    """Return the upgrade to run: a new one, or the interrupted one. Raises HashellError."""
+    if begun is not None:
+        if begun.work not in (INSTALL, RUN):
+            raise failed("an interrupted migration must be finished first", begun.words, reason="operation-unfinished")
+        if typed.command or typed.names:
+            raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
+        return begun
+    standby, names = _MAINTENANCE not in typed.flags, list(typed.names)
+    everybody = [host.name for host in hosts]
+    if typed.command:
+        check_names(names, hosts)
+        ident = f"{time.time_ns():x}"
+        return RollingJob(
+            RUN, names or everybody, standby, what=typed.command, reboot=_REBOOT in typed.flags, ident=ident
+        )
+    if _RESTART in typed.flags:
+        check_names(names, hosts)
+        return RollingJob(INSTALL, names or everybody, standby)
+    if not names:
+        raise _usage_error("name a wheel of hashell, or a checkout")
+    source = Path(names.pop(0))
+    check_names(names, hosts)
+    return RollingJob(INSTALL, names or everybody, standby, what=str(_stage_wheel(source)))
+
+
+def _stage_wheel(source: Path) -> Path:
+    """Build or copy the wheel into a directory that lasts for the upgrade, and return its path. Raises HashellError."""
+    folder = saved_job.job_directory(NodeSettings()) / "new"
+    if not source.exists():
+        raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout", reason="no-such-file")
+    for old in folder.glob("*.whl"):
+        old.unlink()
+    words = [
+        sys.executable,
+        "-m",
+        "pip",
+        "wheel",
+        "--quiet",
+        "--no-deps",
+        "--wheel-dir",
+        str(folder),
+        str(source.resolve()),
+    ]
+    result = subprocess.run(words, capture_output=True)
+    if result.returncode:
+        raise failed(
+            f"cannot build a wheel from {source}: {last_line(result.stderr)}",
+            "name a wheel of hashell, or a checkout",
+            reason="invalid-package",
+        )
+    found = sorted(folder.glob("*.whl"))
+    return found[0]
+
+
+def _check_for_command(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
+    return preflight.check_boot_units(machines)
+
+
+def _check_for_install(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Diagnostic]:
+    yield from preflight.check_boot_units(machines)
+    for one in machines:
+        if one.services.stack not in (None, HASHELL):
+            yield CommandFailed(
+                message=f"{one.name} runs Pacemaker, and uses hashell only as a client",
+                hint="install the new release there with pip: no node has to stop for it",
+                reason="unsupported-on-pacemaker",
+            )

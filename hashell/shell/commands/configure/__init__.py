@@ -1,0 +1,1 @@
+"""Handlers of the configure level and its sublevels."""

@@ -1,0 +1,66 @@
+"""The handler of configuration statements, such as `primitive`, typed at the configure level."""
+
+from __future__ import annotations
+
+from hashell.grammar.diagnostics import UnusableMember
+from hashell.grammar.edit.apply import Mode
+from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.operations import add_monitor
+from hashell.grammar.lines import Word
+from hashell.model.diagnostics import HashellError
+from hashell.shell.diagnostics import UnknownCommand, WrongArguments
+from hashell.shell.session import Session
+
+_ALIASES = {"resource": "primitive", "rsc-defaults": "rsc_defaults", "op-defaults": "op_defaults"}
+
+
+def define(session: Session, words: list[Word]) -> None:
+    """Parse one statement and apply it to the working copy."""
+    head, rest = words[0], words[1:]
+    if rest and rest[0].text.startswith("id="):
+        rest = [rest[0].named(rest[0].text[3:]), *rest[1:]]
+    _refuse_other_levels(session, head.text.lower(), [word.text for word in rest])
+    name = _ALIASES.get(head.text.lower(), head.text)
+    if name == "monitor":
+        _monitor(session, head, rest)
+        return
+    if name == "property" and not rest:
+        from hashell.shell.commands.ra import print_property_names
+
+        print_property_names(session)
+        return
+    if name in ("rsc_defaults", "op_defaults") and not rest:
+        raise HashellError(
+            WrongArguments(command=f"configure.{name}", usage=f"{name} [ID:] NAME=VALUE…", problem="no value given")
+        )
+    statement = session.workspace.parser.parse_words([head.named(name), *rest])
+    try:
+        session.workspace.apply([statement], Mode.CREATE)
+    except HashellError as error:
+        if any(isinstance(d, UnusableMember) for d in error.diagnostics) and not session.interactive:
+            session.workspace.incomplete = statement.id
+        raise
+
+
+def _refuse_other_levels(session: Session, head: str, rest: list[str]) -> None:
+    """Raise HashellError for `resource move …` and `node standby …`, which would be read as definitions here."""
+    other = session.root.level(head)
+    if other is None or not rest or other.command(rest[0]) is None:
+        return
+    if head != "node" or session.workspace.config.find_node(rest[0]) is None:
+        raise HashellError(
+            UnknownCommand(level="configure", word=f"{head} {rest[0]}", elsewhere=(f"{head} {rest[0]}",))
+        )
+
+
+def _monitor(session: Session, head: Word, words: list[Word]) -> None:
+    if len(words) != 2:
+        raise HashellError(
+            WrongArguments(
+                command="configure.monitor", given=len(words), usage="monitor RESOURCE[:ROLE] INTERVAL[:TIMEOUT]"
+            )
+        )
+    space = session.workspace
+    with space.change():
+        wanted = convert_legacy(space.config, [space.parser.parse_words([head, *words])])[0].element
+        add_monitor(space.config, wanted.get("target", ""), wanted.get("interval", ""), wanted.get("timeout", ""))

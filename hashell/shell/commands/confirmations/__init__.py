@@ -1,0 +1,1 @@
+"""Confirmation prompts for risky changes, shared by several levels."""

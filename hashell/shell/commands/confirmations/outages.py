@@ -1,0 +1,186 @@
+"""Confirmation before an action leaves running resources without a node to run on.
+
+A user who names every node intends to stop the whole cluster, and is not asked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from hashell.client.diagnostics import Warned
+from hashell.client.hosts import Host
+from hashell.client.source import LiveSource, find_source
+from hashell.client.voter import nodes_to_ask
+from hashell.grammar.cib import Cib
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.shell.commit_preview import warn_of_duplicate_starts
+from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from hashell.status.ring.services import Quorum
+    from hashell.status.simulation.impact import PredictedOutage
+
+
+def confirm_stop(session: Session, names: Sequence[str]) -> bool:
+    """Ask before stopping nodes whose resources cannot run elsewhere. Raises HashellError unless the user confirms.
+
+    Return False if the effect cannot be predicted because no cluster is running here.
+    """
+    from hashell.status.simulation.impact import describe_stop_risk, fencing_warnings_for_stop
+
+    if session.has_agreed:
+        return True
+    try:
+        cib = _fetch_cib(session)
+        found = _predict_outage(session, cib, names)
+        harm = describe_stop_risk(cib.root, names) if found is not None else ""
+        bare = fencing_warnings_for_stop(cib.root, names) if found is not None else []
+    except HashellError:
+        return _confirm_quorum_loss(session, names)
+    session.tell(*bare)
+    if harm:
+        session.confirm(f"{harm}. Continue anyway")
+    _confirm_or_warn(session, found)
+    return True
+
+
+def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
+    """On a voter without access to a CIB, ask if stopping the nodes would lose quorum. Return whether it would."""
+    try:
+        lost = bool(_servers(session)) and _would_lose_quorum(session, names)
+    except HashellError:
+        return False
+    if lost:
+        session.confirm(
+            f"Without {', '.join(names)} the other nodes have no quorum: services would stop. Continue anyway"
+        )
+    return lost
+
+
+def _servers(session: Session) -> tuple[str, ...]:
+    """Return the nodes that can run resources if this host is a voter, else ()."""
+    source = find_source(session.base_environ(), session.options.node)
+    return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
+
+
+def _fetch_cib(session: Session) -> Cib:
+    """Return the CIB, which a voter fetches from another member. Raises HashellError."""
+    from hashell.deploy.peer_cib import fetch_peer_cib
+
+    if servers := _servers(session):
+        members = [node.name for node in _read_quorum(session).nodes if node.state == "member" and node.name in servers]
+        if (witness := fetch_peer_cib(Host(name, NodeSettings()) for name in members)) is not None:
+            return Cib(witness.cib)
+    return session.cib()
+
+
+def confirm_standby(session: Session, names: Sequence[str]) -> None:
+    """Ask before putting nodes in standby whose resources cannot run elsewhere. Raises HashellError if declined."""
+    from hashell.status.simulation.impact import predict_standby_outage
+
+    if not session.has_agreed and not session.is_file:
+        cib = session.cib()
+        _confirm_or_warn(session, None if _is_all(cib, names) else predict_standby_outage(cib.root, names))
+
+
+def confirm_outage(session: Session, edit: Callable[[Cib], object], *, agreed: bool = False) -> None:
+    """Ask before a change that leaves running resources without a node. Raises HashellError if declined."""
+    from hashell.status.simulation.impact import predict_edit_outage
+
+    if not agreed and not session.has_agreed and not session.is_file:
+        _confirm_or_warn(session, predict_edit_outage(session.cib().root, edit))
+
+
+def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
+    """Ask before starting voters whose votes would let this partition fence absent nodes.
+
+    Raises HashellError unless the user confirms.
+    """
+    from hashell.shell.voters import voters_by_id
+
+    if session.has_agreed or not {*names} & {*voters_by_id(session).values()}:
+        return
+    try:
+        if session.is_file:
+            return
+        ring = _read_quorum(session)
+        unclean = [] if ring.quorate else [node.name for node in session.board().nodes if node.state == "UNCLEAN"]
+    except HashellError:
+        return
+    away = [node.name for node in ring.nodes if node.state != "member" and node.name in unclean]
+    if left_out := [name for name in away if name not in names]:
+        session.confirm(
+            f"With that vote {' '.join(left_out)} would be fenced; `cluster start --all` avoids that for nodes that "
+            "are only stopped. Continue anyway"
+        )
+
+
+def confirm_remote_address_change(session: Session, edit: Callable[[Cib], object]) -> None:
+    """Ask before pointing a remote node at another host, if its resources would then run twice.
+
+    Raises HashellError unless the user confirms.
+    """
+    if session.is_file:
+        return
+    before = session.cib()
+    after = Cib(deepcopy(before.root))
+    edit(after)
+    if warn_of_duplicate_starts(session, before.root, after.root):
+        session.confirm("Change it anyway")
+
+
+def describe_outage(session: Session, names: Sequence[str]) -> str:
+    """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
+    if session.has_agreed:
+        return ""
+    from hashell.status.simulation.impact import describe_partition_risk
+
+    try:
+        cib = _fetch_cib(session)
+        words = "no node is left for any service" if _is_all(cib, names) else describe_partition_risk(cib.root, names)
+        found = None if words else _predict_outage(session, cib, names)
+    except HashellError:
+        return ", and this host cannot determine which resources would stop"
+    words = words or (found.words() if found is not None else "")
+    return f", and {words}" if words else ""
+
+
+def _is_all(cib: Cib, names: Sequence[str]) -> bool:
+    return set(cib.member_names()) <= set(names)
+
+
+def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> PredictedOutage | None:
+    """Predict the effect of stopping nodes. Return None for all nodes or for a CIB file. Raises HashellError."""
+    from hashell.status.simulation.impact import predict_stop_outage
+
+    if _is_all(cib, names) or (not _servers(session) and session.is_file):
+        return None
+    return predict_stop_outage(cib.root, names, quorum_lost=_would_lose_quorum(session, names))
+
+
+def _read_quorum(session: Session) -> Quorum:
+    """Return the local membership daemon's vote count. Raises HashellError."""
+    from hashell.shell.commands.corosync import query_membership
+    from hashell.status.ring.services import quorum
+
+    source = find_source(session.base_environ(), session.options.node)
+    assert isinstance(source, LiveSource)
+    return query_membership(session, quorum(source.settings))
+
+
+def _would_lose_quorum(session: Session, names: Sequence[str]) -> bool:
+    """Return whether stopping the nodes would make a quorate partition lose quorum."""
+    found = _read_quorum(session)
+    going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
+    return found.quorate and found.total - going < found.needed
+
+
+def _confirm_or_warn(session: Session, found: PredictedOutage | None) -> None:
+    words = found.words() if found is not None else ""
+    if found is not None and found.services:
+        session.confirm(f"{words[:1].upper()}{words[1:]}. Continue anyway")
+    elif words:
+        session.tell(Warned(message=words, hint="no service will stop"))

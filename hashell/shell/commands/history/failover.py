@@ -1,0 +1,78 @@
+"""The handler of `history failover`, which shows the timeline of a node loss and its recovery."""
+
+from __future__ import annotations
+
+from hashell.client.diagnostics import failed
+from hashell.model.cib.node_kinds import remote_nodes
+from hashell.shell.commands.history_logs import describe_period, resolve_log_names, session_records
+from hashell.shell.session import Session
+from hashell.status.history.losses import Loss, find_losses
+from hashell.status.history.names import Names
+from hashell.status.history.records import Records, read_input
+from hashell.status.history.timeline import render_timeline
+
+_RELATED_LOSS_SECONDS = 300.0  #: seconds
+
+
+def failover(session: Session, words: list[str]) -> None:
+    """Print the timeline of the latest node loss, optionally the latest that affected the named node or resource."""
+    wanted, form = words, session.options.form
+    found = session_records(session)
+    inputs = found.inputs()
+    last = read_input(inputs[-1].path) if inputs else None
+    names = resolve_log_names(session, found)
+    configuration = last.find("configuration") if last is not None else None
+    name = wanted[0] if wanted else ""
+    if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
+        raise failed(
+            f"{name} is not a cluster member, and failover timelines cover only members",
+            f"history node {name}",
+            reason="wrong-node-type",
+        )
+    loss, resources = _find_loss(found, names, name)
+    if (as_it_was := _names_at(loss, found, names)) != names:
+        loss, resources = _find_loss(found, as_it_was, name)
+    session.out(render_timeline(loss, form, resources))
+    if form == "text" and not loss.taken_over() and (moved := _find_earlier_failover(loss, found, names)):
+        session.out(f"\n{moved} moved in an earlier failover shortly before: see `history failover {moved}`")
+
+
+def _names_at(loss: Loss, found: Records, names: Names) -> Names:
+    """Return `names` extended with the objects that existed at the time of the loss but were deleted since."""
+    then = next((one for one in found.inputs() if one.when >= loss.when), None)
+    return names.beside(Names.of(read_input(then.path))) if then else names
+
+
+def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
+    """Return a resource that failed over when the same node was lost shortly before, or "".
+
+    A slow fence device can power off a node that has already rejoined. That is a second loss, but the outage belongs to
+    the first.
+    """
+    for other in find_losses(found.lines(), names):
+        if other.when < loss.when - _RELATED_LOSS_SECONDS:
+            break
+        if other.when < loss.when and set(other.nodes) & set(loss.nodes) and other.taken_over():
+            as_it_was = find_losses(found.lines(), _names_at(other, found, names))
+            if up := next((one.taken_over() for one in as_it_was if one.when == other.when), None):
+                return up[0].about
+    return ""
+
+
+def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
+    """Return the latest loss that concerns `name`, and the primitives that `name` stands for. Raises HashellError."""
+    known = find_losses(found.lines(), names)
+    resources: frozenset[str] = frozenset()
+    if not name:
+        loss, missing = next(known, None), "no node was lost"
+    elif name in (*names.nodes.values(), *names.voters.values(), *found.nodes()):
+        loss, missing = next((loss for loss in known if name in loss.nodes), None), f"{name} was not lost"
+    else:
+        resources = names.resources(name)
+        loss = next((loss for loss in known if loss.taken_over(resources)), None)
+        missing = f"{name} did not fail over from a lost node"
+    if loss is None:
+        unheard = [node for node in names.nodes.values() if node not in found.nodes()]
+        known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
+        raise failed(f"{missing}{known_of} {describe_period(found)}", found.more(), reason="no-history")
+    return loss, resources

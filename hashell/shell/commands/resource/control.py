@@ -1,0 +1,326 @@
+"""Handlers that control and inspect resources. The CIB edits themselves are in `grammar/edit`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from fnmatch import fnmatchcase
+
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.fence_coverage import fencing_gap_warnings_for_edit
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit import placement, roles, tracing, values
+from hashell.grammar.tree import RESOURCES
+from hashell.model.cib.node_kinds import ADDRESS
+from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import HIDDEN, redact_pair_value
+from hashell.shell.commands.confirmations.maintenance_end import change_with_confirmation
+from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_remote_address_change
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.goals import Goal, State
+from hashell.shell.session import Session
+
+
+def apply_edit(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
+    """Apply `edit` to the CIB, retrying on conflict, print its notes unless `quietly`, and return the new CIB.
+
+    Raises HashellError on failure, or if the user declines a harmful end of maintenance mode.
+    """
+    before, cib = change_with_confirmation(session, edit)
+    if not quietly:
+        session.tell(*cib.notes, *fencing_gap_warnings_for_edit(Cib(before), cib))
+    return cib
+
+
+def _should_override_members(session: Session, name: str, attribute: str, value: str) -> bool:
+    """Return whether to override members' conflicting settings, according to manage_children or a prompt.
+
+    The default is no, because a member may have been stopped on purpose.
+    """
+    wanted = session.preferences.get("core.manage_children")
+    if wanted != "ask":
+        return wanted == "always"
+    cib = session.cib()
+    against = [e.get("id", "") for e in roles.find_overriding_members(cib, name, attribute, value)]
+    return not against or session.ask(f"{', '.join(against)}: conflicting setting. Override it with that of {name}")
+
+
+def _set_target_role(session: Session, names: list[str], role: str) -> None:
+    follow = {name: _should_override_members(session, name, "target-role", role) for name in names}
+
+    def work(cib: Cib) -> None:
+        for name in names:
+            roles.set_target_role(cib, name, role, follow=follow[name])
+
+    apply_edit(session, work)
+    session.goals += [Goal(name, State.STOPPED if role == "Stopped" else State.STARTED) for name in names]
+
+
+def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
+    """Set a resource's meta attributes in one change, overriding those of its members if the user agrees."""
+    follow = {attribute: _should_override_members(session, name, attribute, value) for attribute, value in meta.items()}
+
+    def work(cib: Cib) -> None:
+        for attribute, value in meta.items():
+            roles.set_meta(cib, name, attribute, value, follow=follow[attribute])
+
+    return apply_edit(session, work)
+
+
+def expand_tags(session: Session, words: list[str]) -> list[str]:
+    """Return the resource names with each tag replaced by its resources."""
+    return session.cib().expand_tags(words)
+
+
+def start(session: Session, words: list[str]) -> None:
+    _set_target_role(session, expand_tags(session, words), "Started")
+
+
+def stop(session: Session, words: list[str]) -> None:
+    _set_target_role(session, expand_tags(session, words), "Stopped")
+
+
+def promote(session: Session, words: list[str]) -> None:
+    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Promoted"))
+    session.goals.append(Goal(words[0], State.PROMOTED))
+
+
+def demote(session: Session, words: list[str]) -> None:
+    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
+    session.goals.append(Goal(words[0], State.UNPROMOTED))
+
+
+def manage(session: Session, words: list[str]) -> None:
+    """Let the cluster manage resources, which ends their maintenance as well."""
+    name, meta = words[0], {"is-managed": "true"}
+    if roles.find_overriding_members(session.cib(), name, "maintenance", "false", itself=True):
+        meta["maintenance"] = "false"
+    cib = set_meta(session, name, meta)
+    if "maintenance" in meta:
+        session.note(f"{name} is no longer in maintenance")
+    if roles.in_maintenance(cib):
+        session.tell(
+            Warned(message="the whole cluster is in maintenance, so nothing is managed", hint="end it: maintenance off")
+        )
+
+
+def unmanage(session: Session, words: list[str]) -> None:
+    set_meta(session, words[0], {"is-managed": "false"})
+
+
+def maintenance(session: Session, words: list[str]) -> None:
+    value = {"true": "on", "false": "off"}.get(word := (words[1] if len(words) > 1 else "on").lower(), word)
+    if value not in ("on", "off"):
+        raise HashellError(
+            WrongArguments(
+                command="resource.maintenance",
+                usage="maintenance RESOURCE [on|off]",
+                problem=f"'{value}' is neither on nor off",
+            )
+        )
+    set_meta(session, words[0], {"maintenance": "true" if value == "on" else "false"})
+    ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
+    session.note(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
+
+
+def active_nodes(session: Session, name: str) -> list[str]:
+    """Return the nodes on which a resource or one of its instances is active."""
+    return list(session.board().places(name))
+
+
+def clear(session: Session, words: list[str]) -> None:
+    node = words[1] if len(words) > 1 else ""
+    apply_edit(session, lambda cib: placement.clear(cib, words[0], node))
+
+
+def trace(session: Session, words: list[str]) -> None:
+    folder = words[-1] if "/" in words[-1] and len(words) > 1 else ""
+    operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
+    apply_edit(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
+    if operation in ("start", "stop"):
+        session.note(f"the next {operation} is traced: `resource restart {words[0]}` triggers one")
+
+
+def untrace(session: Session, words: list[str]) -> None:
+    operation, interval = (*words[1:], "", "")[:2]
+    apply_edit(session, lambda cib: tracing.untrace(cib, words[0], operation, interval))
+
+
+# -- cleanup and refresh -----------------------------------------------------------------------------------------
+
+
+def _check_known(session: Session, names: list[str]) -> None:
+    """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
+    if session.is_file:
+        return  # a CIB file reports unsupported operations itself
+    cib = session.cib()
+    ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
+    if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
+        cib.resource(names[0])
+    # Pacemaker Remote nodes have a state, and often no entry among the nodes.
+    if names[1:] and names[1] not in [e.get("uname") for e in cib.root.iterfind("status/node_state")]:
+        cib.node(names[1])
+
+
+def cleanup(session: Session, words: list[str]) -> None:
+    names = [w for w in words if w != "force"]
+    _check_known(session, names)
+    session.run(session.cluster().cleanup(*names[:2]))
+    session.goals += [Goal(name, State.CONFIGURED) for name in names[:1]]
+    session.note(f"cleaned up {names[0] if names else 'all resources'}{f' on {names[1]}' if len(names) > 1 else ''}")
+
+
+def refresh(session: Session, words: list[str]) -> None:
+    names = [w for w in words if w != "force"]
+    _check_known(session, names)
+    session.run(session.cluster().refresh(*names[:2]))
+    session.goals += [Goal(name, State.CONFIGURED) for name in names[:1]]
+    session.note(f"probing {names[0] if names else 'all resources'} again")
+
+
+# -- status and history ------------------------------------------------------------------------------------------
+
+
+def status(session: Session, words: list[str]) -> None:
+    """Print all resources with their states, or the locations of the named ones."""
+    for word in words:
+        locate(session, [word])
+    if not words:
+        from hashell.status.crm_mon.report import list_of_resources
+
+        session.out(list_of_resources(session.cib().root))
+
+
+def locate(session: Session, words: list[str]) -> None:
+    """Print where the named resources run, by default all resources."""
+    cib = session.cib()
+    for name in words or [e.get("id", "") for e in cib.section("resources") if e.tag in RESOURCES]:
+        board = session.board()
+        found = board.places(name)
+        if any(view.id == name and view.lost for view in board.resources):
+            session.out(f"resource {name} was on: {' '.join(found)}, which is lost; it may still be running there")
+            continue
+        if not found:
+            cib.resource(name)
+            session.out(f"resource {name} is NOT running")
+        for node, promoted in found.items():
+            session.out(f"resource {name} is running on: {node}{' Promoted' if promoted else ''}")
+
+
+def constraints(session: Session, words: list[str]) -> None:
+    from hashell.grammar.selection import find_related_objects
+
+    space = session.workspace
+    space.config.get(words[0])
+    found = [e for e in find_related_objects(space.config, words[0]) if e.tag.startswith("rsc_")]
+    session.out(space.config.show(found) if found else f"no constraints on {words[0]}")
+
+
+def operations(session: Session, words: list[str]) -> None:
+    from hashell.status.history.operationtext import operation_lines
+
+    _check_known(session, words)
+    cib = session.cib().root
+    for line in operation_lines(cib, *words[:2]):
+        session.out(line)
+
+
+def failcount(session: Session, words: list[str]) -> None:
+    """Show, delete or set a resource's fail count on a node."""
+    from hashell.model.values.durations import milliseconds
+    from hashell.status.history.operationtext import failcount_of, failcounts
+
+    name, verb, node = words[0], words[1], words[2]
+    usage = "failcount RESOURCE show|delete NODE | set NODE VALUE [OPERATION [INTERVAL]]"
+    cib = session.cib()
+    element = cib.resource(name)
+    cib.node(node)
+    if verb == "show" and len(words) == 3:
+        session.out(f"scope=status  name=fail-count-{name} value={failcount_of(cib.root, name, node)}")
+    elif verb == "delete":
+        session.run(session.cluster().cleanup(name, node, *words[4:6]))
+    elif verb == "set" and len(words) > 3:
+        if words[3] != "INFINITY" and not words[3].isdigit():
+            raise failed(
+                f"'{words[3]}' is not a number of failures", "expected a number or INFINITY", reason="invalid-value"
+            )
+        operation = words[4] if len(words) > 4 else "monitor"
+        configured = next(
+            (op.get("interval") for op in cib.query.operations(element) if op.get("name") == operation), None
+        )
+        interval = milliseconds(words[5] if len(words) > 5 else configured or "0") or 0
+        counted = f"fail-count-{name}#{operation}_{interval}"
+        if words[3:] != ["0"]:
+            session.run(session.cluster().set_attribute(node, counted, words[3]))
+            return
+        for other in failcounts(cib.root, name, node):  # 0 without an operation clears all its fail counts
+            session.run(session.cluster().set_attribute(node, other, None))
+    else:
+        raise HashellError(
+            WrongArguments(
+                command="resource.failcount", usage=usage, problem=f"'{verb}' is not show, delete, or set with a value"
+            )
+        )
+
+
+def scores(session: Session, words: list[str]) -> None:
+    from hashell.status.simulation.plans import score_lines
+
+    for line in score_lines(session.cib().root):
+        session.out(line)
+
+
+# -- attributes --------------------------------------------------------------------------------------------------
+
+
+def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None:
+    name, verb, attribute = words[0], words[1], words[2]
+    if verb == "set" and len(words) == 4:
+
+        def work(cib: Cib) -> None:
+            values.set_parameter(cib, name, attribute, words[3], tag=tag)
+
+        if tag == "utilization":  # a resource that fits on no node stops, which the user may not expect
+            confirm_outage(session, work)
+        elif attribute in ADDRESS:
+            confirm_remote_address_change(session, work)
+        cib = apply_edit(session, work)
+        if tag != "utilization":
+            session.goals.append(Goal(name, State.CONFIGURED))
+        pair = values.find_pair(cib.resource(name), tag, attribute)
+        holder = pair.getparent() if pair is not None else None
+        if pair is not None and holder is not None:
+            obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
+            value = HIDDEN if obscured else redact_pair_value(pair)
+            session.out(
+                f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={value}"
+            )
+    elif verb == "show" and len(words) == 3:
+        cib = Cib(session.connection.read_cib())
+        pair = cib.query.attributes(cib.resource(name), tag).source(attribute)
+        if pair is None:
+            session.note(f"{label} '{attribute}' of {name} is not set")
+            return
+        session.output.print_value(pair.get("value", ""))
+    elif verb == "delete" and len(words) == 3:
+        apply_edit(session, lambda c: values.delete_parameter(c, name, attribute, tag=tag))
+        session.out(f"Deleted '{name}' option: name={attribute}")
+    else:
+        raise HashellError(
+            WrongArguments(
+                command=f"resource.{label}",
+                given=len(words),
+                usage=f"{label} RESOURCE set NAME VALUE | show NAME | delete NAME",
+            )
+        )
+
+
+def meta(session: Session, words: list[str]) -> None:
+    _attribute(session, "meta_attributes", "meta", words)
+
+
+def param(session: Session, words: list[str]) -> None:
+    _attribute(session, "instance_attributes", "param", words)
+
+
+def utilization(session: Session, words: list[str]) -> None:
+    _attribute(session, "utilization", "utilization", words)

@@ -1,0 +1,170 @@
+"""Handler of `resource secret`: parameters whose values are in files on the nodes instead of the CIB."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from lxml import etree
+
+from hashell.client.diagnostics import failed
+from hashell.client.secrets.inventory import OK
+from hashell.client.source import LiveSource
+from hashell.deploy.events import warn
+from hashell.deploy.secrets.changes import ClusterSecrets, choose_shared_value
+from hashell.deploy.secrets.parameter import Parameter
+from hashell.lightclass import dataclass, field
+from hashell.model.cib.secret_references import find_owner, is_portable, required_secrets
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import PLACEHOLDER
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.secrets.input import STDIN, read_value, validate_value
+from hashell.shell.secrets.traces import Exposure, erase_traces
+from hashell.shell.session import Session
+
+_USAGE = (
+    "secret RESOURCE set PARAMETER [VALUE|--file PATH] | secret RESOURCE stash|unstash|delete|show|check|sync "
+    "PARAMETER | secret check|sync"
+)
+_SKIP, _FILE, _FROM = "--skip-unreachable", "--file", "--from"
+_OPTIONS = {
+    "set": (_SKIP, _FILE),
+    "stash": (_SKIP,),
+    "unstash": (_SKIP,),
+    "delete": (_SKIP,),
+    "sync": (_SKIP, _FROM),
+    "show": (),
+    "get": (),
+    "check": (),
+}
+
+
+@dataclass(frozen=True)
+class _Request:
+    verb: str
+    parameter: Parameter | None  #: None for all secrets
+    options: dict[str, str]
+    value: str | None = field(repr=False)
+
+
+def secret(session: Session, words: Arguments) -> ExitCode | None:
+    request = _parse(words)
+    verb, parameter = request.verb, request.parameter
+    source = session.cluster().source
+    if not isinstance(source, LiveSource):
+        raise failed(
+            "secrets are stored on the nodes, so they cannot be used with a CIB file",
+            "unset CIB_file, or leave the shadow CIB with: cib use live",
+            reason="live-cluster-required",
+        )
+    skip, force = _SKIP in request.options, session.options.force
+    secrets = ClusterSecrets(session.connection, source.settings, session.tell, skip_unreachable=skip, force=force)
+    cib = session.cib()
+    if parameter is not None and verb != "delete":  # the files of a deleted resource can still be deleted
+        parameter.require_owner(cib)
+    if verb == "sync":
+        secrets.sync(parameter, request.options.get(_FROM, ""))
+    elif verb == "check" or parameter is None:
+        return _check(session, secrets, cib.root, parameter)
+    elif verb in ("show", "get"):
+        stored = parameter.find_secrets(cib.root) or [parameter.secret]
+        session.output.print_value(choose_shared_value(secrets.inspect(cib.root, stored)))
+    elif verb in ("unstash", "delete"):
+        secrets.remove(parameter, unstash=verb == "unstash")
+        session.note(f"{parameter} is " + ("in the CIB again" if verb == "unstash" else "deleted"))
+    else:
+        value = parameter.require_plain_value(cib.root) if verb == "stash" else request.value
+        if value is None:
+            value = read_value(request.options.get(_FILE, STDIN), str(parameter))
+        _store(session, secrets, cib.root, parameter, value)
+    if verb not in ("show", "get"):
+        session.connection.count_change()
+    return None
+
+
+def _parse(words: Arguments) -> _Request:
+    """Parse the arguments. An error never quotes them, because any of them may be a misplaced value."""
+    wrong = HashellError(WrongArguments(command="resource.secret", usage=_USAGE, problem="invalid arguments"))
+    options = dict(words.options)
+    match words:
+        case [("check" | "sync") as verb]:
+            request = _Request(verb, None, options, None)
+        case [resource, "set", name, value] if _FILE not in options:
+            request = _Request("set", Parameter(resource, name), options, None if value == STDIN else value)
+        case [resource, verb, name] if verb in _OPTIONS:
+            request = _Request(verb, Parameter(resource, name), options, None)
+        case _:
+            raise wrong
+    if "" in (options.get(_FILE), options.get(_FROM)) or options.keys() - _OPTIONS[request.verb]:
+        raise wrong
+    if request.parameter is not None and (not request.parameter.secret.is_valid or "=" in request.parameter.name):
+        raise failed(
+            "invalid resource or parameter name for a secret",
+            "names have no / or =, and do not begin with a dot; a parameter does not end in .sign",
+            reason="invalid-name",
+        )
+    return request
+
+
+def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter, value: str) -> None:
+    validate_value(value)
+    cluster = session.cluster()
+    if not is_portable(value) and not all(session.run(cluster.is_ours(n)) for n in session.cib().member_names()):
+        raise failed(
+            "Pacemaker cannot read this value, and not every node is known to run hashell",
+            "use one line of 1 to 254 bytes without white space at its end",
+            reason="unsupported-on-pacemaker",
+        )
+    exposed = parameter.plain_values(cib)
+    before = secrets.store(parameter, value, cib)
+    now = session.run(cluster.newest())
+    replaced = {old for stored in before.holders for old in before.values(stored).values()}
+    pair_ids = [pair.get("id", "") for pair in parameter.find_pairs(now)]
+    exposure = Exposure(parameter.name, pair_ids, {value, *exposed, *replaced})
+    left = erase_traces(exposure, cluster.source, session.environ())
+    session.history = None  # its cached files are gone
+    session.note(f"{parameter} is stored on {' '.join(before.copies)}, not in the CIB")
+    for path in left:
+        warn(session.tell, f"cannot erase the value from {path}", "inspect it, and delete it")
+    if replaced - {value}:
+        session.note("agents get the new value with their next operation; `resource cleanup` retries a failed one")
+    if exposed:
+        _report_exposure(session, now, parameter, exposed)
+    owner = find_owner(now, parameter.owner)
+    if owner is not None and owner.xpath("ancestor-or-self::bundle"):
+        warn(session.tell, "a bundle reads secrets inside its containers", "map the secrets directory into the bundle")
+
+
+def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter, values: Collection[str]) -> None:
+    """Report where a formerly plain value remains."""
+    source = session.cluster().source
+    assert isinstance(source, LiveSource)
+    warn(
+        session.tell,
+        f"the plain value remains on each node in the CIB archives ({source.settings.cib_dir}) and scheduler inputs "
+        f"({source.settings.pengine_dir}), and may remain in logs, shadow CIBs, backups, your login shell's history, "
+        "and hashell's history of other users and hosts",
+        f"change it on the device or service, then: {parameter.secret.command('set')}",
+    )
+    pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("value") in values)
+    if others := [pair.get("id", "") for pair in pairs]:
+        warn(session.tell, f"the CIB still has the same value in {', '.join(others)}", "stash those parameters, too")
+
+
+def _check(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter | None) -> ExitCode:
+    wanted = list(required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
+    good = True
+    if parameter is not None and not wanted:
+        held = "a value" if parameter.plain_values(cib) else "nothing"
+        session.out(f"the CIB holds {held} for {parameter.name}, not the word {PLACEHOLDER}")
+        good, wanted = False, [parameter.secret]
+    elif not wanted:
+        session.note("no resource has a secret")
+    inventory = secrets.inspect(cib, wanted)
+    for one in wanted:
+        prefix = f"{one}: " if parameter is None or len(wanted) > 1 else ""
+        for node, state in inventory.states(one).items():
+            session.out(f"{prefix}{node}: {state}")
+            good = good and state == OK
+    return ExitCode.OK if good else ExitCode.ERROR

@@ -1,0 +1,1 @@
+"""Handlers of the script level, which runs configuration wizards."""

@@ -1,0 +1,121 @@
+"""Handlers that list, describe and run configuration wizards."""
+
+from __future__ import annotations
+
+from hashell.authoring.diagnostics import NotCommitted
+from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard, wizard_names
+from hashell.client.diagnostics import Warned, failed
+from hashell.grammar.edit.apply import Mode
+from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.exit_codes import ExitCode
+from hashell.model.values.scalars import is_true
+from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
+from hashell.shell.commit_preview import show_plan
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.output import format_table
+from hashell.shell.session import Session
+
+
+def list_(session: Session, words: list[str]) -> None:
+    names_only = "names" in words
+    rows = [(name, "" if names_only else load_wizard(name).summary) for name in wizard_names()]
+    for line in format_table(rows, 22, margin=""):
+        session.out(line)
+
+
+def show(session: Session, words: list[str]) -> None:
+    wizard = load_wizard(words[0])
+    session.out(f"{wizard.name}: {wizard.summary}\n\n{wizard.about}\n")
+    for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
+        session.out(line)
+    needed = " ".join(f"{p.name}=…" for p in wizard.parameters if p.required)
+    session.out(f"\nscript run {wizard.name} {needed}".rstrip())
+
+
+def _remark(parameter: WizardParameter) -> str:
+    if parameter.required:
+        return " (required)"
+    return f" (default {parameter.default})" if parameter.default else ""
+
+
+def parse_assignments(words: list[str], usage: str) -> dict[str, str]:
+    """Parse `name=value` arguments into a dictionary. Raises HashellError."""
+    found = {}
+    for word in words:
+        name, equals, value = word.partition("=")
+        if not equals:
+            raise HashellError(WrongArguments(command="script", usage=usage, problem=f"'{word}' is not NAME=VALUE"))
+        found[name] = value
+    return found
+
+
+def verify(session: Session, words: list[str]) -> ExitCode:
+    """Print and check the configuration that a wizard would generate, without committing it."""
+    return _run(session, words, commit=False)
+
+
+def run(session: Session, words: list[str]) -> ExitCode:
+    return _run(session, words, commit=True)
+
+
+# Parameters that tell crmsh's scripts how to reach the nodes. Wizards ignore them, because they only change the CIB.
+_IGNORED_PARAMETERS = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
+
+
+def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
+    if session.pending:
+        raise failed(
+            "there are uncommitted changes in the configure level",
+            "commit or refresh there first",
+            reason="uncommitted-changes",
+        )
+    wizard = load_wizard(words[0])
+    given = parse_assignments(words[1:], "run SCRIPT NAME=VALUE…")
+    for name in [name for name in given if name in _IGNORED_PARAMETERS and not wizard.has(name)]:
+        del given[name]
+    if not wizard.has("install") and is_true(given.pop("install", None)):
+        session.tell(Warned(message=f"{wizard.name} installs no packages", hint="install them on every node"))
+    if not wizard.has("dry_run") and is_true(given.pop("dry_run", None)):
+        commit = False
+    if commit and session.terminal:
+        _ask_missing(wizard, given)
+    text = wizard.generate(given)
+    session.out(text.rstrip("\n"))
+    session.out()
+    try:
+        return apply_text(session, text, wizard.name, commit=commit)
+    finally:
+        session.drop_workspace()
+
+
+def _ask_missing(wizard: Wizard, given: dict[str, str]) -> None:
+    """Prompt for each missing required value until it is valid."""
+    for parameter in wizard.parameters:
+        while parameter.required and not given.get(parameter.name):
+            answer = input(f"{parameter.name} ({parameter.about}): ").strip()
+            problem = parameter.problem(answer) if answer else ""
+            if problem:
+                print(f"{answer} {problem}")
+            else:
+                given[parameter.name] = answer
+
+
+def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: Mode = Mode.CREATE) -> ExitCode:
+    """Apply generated statements to the working copy, show the plan, ask, commit."""
+    space = session.workspace
+    space.apply(space.parser.parse_text(text, f"({origin})").check(), mode)
+    refused, found = space.findings()
+    bad = [d for d in (*refused, *found) if d.severity is Severity.ERROR]
+    if not commit or bad:
+        session.tell(*refused, *found)
+    if bad and not (commit and session.options.force and not refused):
+        raise HashellError(NotCommitted(errors=len(bad), forcible=not refused))
+    show_plan(session)
+    if not commit:
+        return ExitCode.OK
+    if not session.ask("Do you want to commit this?", default=True):
+        session.note("not committed")
+        return ExitCode.OK
+    confirm_commit(session)
+    space.commit()
+    return ExitCode.OK

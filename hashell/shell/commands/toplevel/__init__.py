@@ -1,0 +1,1 @@
+"""Handlers of the commands outside any level, such as `status` and `check`."""

@@ -1,0 +1,88 @@
+"""Preview of the actions that committing the working copy would cause."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.client.diagnostics import Warned
+from hashell.model.diagnostics import HashellError
+from hashell.shell.lease import read_expired_node_ids, read_lease_state
+from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.status.simulation.plans import Plan
+
+
+def show_plan(session: Session) -> None:
+    """Print the actions that a commit would cause. Raises HashellError if it conflicts with the current CIB."""
+    plan = _compute_plan(session, session.workspace.outcome())
+    if plan is not None:
+        print_plan(session, plan)
+
+
+def show_disruption(session: Session, cib: _Element) -> None:
+    """Print the plan for a CIB if it interrupts a resource or fences a node."""
+    plan = _compute_plan(session, cib)
+    if plan is not None and (plan.disturbed or plan.fencing):
+        session.out("\n".join(plan.lines()))
+
+
+def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
+    """Return whether a commit would interrupt a resource or fence a node, and if so print the plan.
+
+    A plan that the user has just seen does not count. Raises HashellError if the commit conflicts with the current CIB.
+    """
+    plan = _compute_plan(session, session.workspace.outcome(replace=replace))
+    if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):
+        return False
+    print_plan(session, plan, replace=replace)
+    return True
+
+
+def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
+    """Print a plan, its warnings, and how the commit would change failover."""
+    for line in plan.lines():
+        session.out(line)
+    workspace = session.workspace
+    warn_of_duplicate_starts(session, workspace.present(), workspace.outcome(replace=replace))
+    if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
+        from hashell.status.simulation.impact import describe_disconnect_risk
+
+        if harm := describe_disconnect_risk(workspace.present(), workspace.outcome(replace=replace)):
+            session.tell(Warned(message=harm))
+    lease = read_lease_state(session)
+    if lease is not None:
+        from hashell.status.takeover import changed_takeovers
+
+        for line in changed_takeovers(workspace.present(), workspace.outcome(replace=replace), lease):
+            session.out(f"  {line}")
+
+
+def warn_of_duplicate_starts(session: Session, before: _Element, after: _Element) -> bool:
+    """Warn about resources that would run twice because their remote node changes host. Return whether any would."""
+    from hashell.status.remote_address_changes import find_readdressed_remotes, warning
+
+    found = list(find_readdressed_remotes(before, after))
+    theirs = [each for each in found if not session.run(session.cluster().is_ours(each[1]))]
+    for node, host in theirs:
+        message, hint = warning(node, host)
+        session.tell(Warned(message=message, hint=hint))
+    return bool(theirs)
+
+
+def _compute_plan(session: Session, cib: _Element) -> Plan | None:
+    """Return the scheduler's plan for a CIB, or None if the CIB has no status or the scheduler rejects it.
+
+    A rejection is printed but does not block the commit.
+    """
+    if cib.find("status/node_state") is None:
+        return None
+    from hashell.status.simulation.cleared_failures import plan_after_cleanup
+
+    try:
+        return plan_after_cleanup(cib, read_expired_node_ids(session, cib))
+    except HashellError as error:
+        session.tell(*error.diagnostics)
+        return None

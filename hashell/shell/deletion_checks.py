@@ -1,0 +1,77 @@
+"""Checks that prevent running resources from being deleted from the configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from lxml import etree
+
+from hashell.authoring.deletion_checks import deleted_resources
+from hashell.client.diagnostics import failed
+from hashell.grammar.tree import Statement
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives
+from hashell.shell.session import Session
+
+Element = etree._Element
+
+
+class WouldInterrupt(HashellError):
+    """The new configuration omits a running resource."""
+
+
+def find_running(session: Session, names: Collection[str]) -> str:
+    """Return the first of the named resources that is active according to the operation history, or ""."""
+    if not names or session.workspace.present().find("status/node_state") is None:
+        return ""
+    active = {view.id for view in session.board().resources if view.nodes}
+    return next((name for name in names if name in active), "")
+
+
+def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
+    """Raise HashellError if the connection resource of an UNCLEAN remote node is being deleted.
+
+    The cluster would forget the resources that may still run there, and start them elsewhere.
+    """
+    if not gone or session.workspace.present().find("status/node_state") is None:
+        return
+    for node in session.board().nodes:
+        if node.name in gone and node.kind == "remote" and node.state == "UNCLEAN":
+            raise failed(
+                f"node {node.name} is UNCLEAN: resources may still run there, and would be started elsewhere",
+                f"make sure that it is off, then: node clearstate {node.name}",
+                reason="node-unclean",
+            )
+
+
+def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
+    """Raise HashellError if the working copy omits a running resource that `before` has.
+
+    -F does not override this: it answers prompts, and the user was never asked whether the omission is intended.
+
+    forced: the command to suggest for deleting anyway; "" suggests `configure delete --force`.
+    fencing: also protect fence devices, although deleting them leaves nothing running.
+    """
+    devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
+    gone = deleted_resources(before, session.workspace.config.root)
+    _refuse_unclean(session, gone)
+    name = find_running(session, [name for name in gone if name not in devices])
+    if name:
+        forced = forced or f"configure delete --force {name}"
+        fault = failed(
+            f"resource {name} is running, can't delete it",
+            f"stop it first: resource stop {name}; or: {forced}",
+            reason="resource-running",
+        )
+        raise WouldInterrupt(*fault.diagnostics)
+
+
+def refuse_empty_input(statements: Collection[Statement]) -> None:
+    """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
+    if not statements:
+        raise failed(
+            "the input is empty: nothing was changed",
+            "to delete objects, use `configure delete` or `configure erase`",
+            reason="empty-configuration",
+        )

@@ -1,0 +1,175 @@
+"""Writing attributes to the CIB, with at most one pending transaction per attribute. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from lxml import etree
+
+from hashell.model.cib.alerts import ATTRIBUTE, AlertEvent
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.cib.node_kinds import REMOTE_NODES_XPATH, names_in
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.ids import sanitize_id, sanitize_nvpair_id
+from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value
+from hashell.stack.attrd.restart_recovery import leftovers_path, values_path
+from hashell.stack.effects import AskCib, Effect, SendAlert
+from hashell.stack.wire.cib.messages import command, transaction
+
+
+class CibWrites:
+    """Writes the attributes in `table` while the CIB manager is connected."""
+
+    def __init__(self, table: AttributeTable) -> None:
+        self._table = table
+        self._connected = False
+        self._names: dict[int, str] = {}  # attribute of each pending write, by call id
+        self._last = 0
+        self._unplaced: set[str] = set()  #: nodes of values that were not written, as the nodes had no id yet
+        self._question = 0  # call id of the query for remote nodes
+        self._look = 0  # call id of the query for this node's values
+        self._sweeps = ""  # the node whose stale values are to be deleted
+        self._spared: dict[int, tuple[str, list[str]]] = {}  # node and retained names, by call id of the deletion
+
+    def connected(self) -> list[Effect]:
+        """Reset the pending writes, which a reconnect loses, and resume any cleanup of stale values."""
+        self._connected = True
+        self._names.clear()
+        for attribute in self._table:
+            attribute.writing = 0
+        return self.delete_stale_values(self._sweeps) if self._sweeps else []
+
+    def lost(self) -> None:
+        self._connected = False
+
+    def write(self, attribute: Attribute, ids: Mapping[str, str]) -> list[Effect]:
+        """Write an attribute to the CIB, unless a write is pending, in which case another follows it.
+
+        `ids` maps lower-case node names to node ids.
+        """
+        if not self._connected or attribute.writing:
+            return []
+        attribute.changed = False
+        commands = write_commands(attribute, ids)
+        named_only = {v.host.lower() for v in attribute.values.values() if not (v.is_remote or v.node_id)}
+        strangers = named_only - ids.keys() - self._unplaced
+        self._unplaced |= strangers
+        asking = self._ask_for_remotes() if strangers else []
+        if not commands:
+            return asking
+        self._last += 1
+        attribute.writing = self._last
+        attribute.written = tuple(value.host for value in attribute.values.values() if value.text is not None)
+        self._names[self._last] = attribute.name
+        for part in commands:
+            part.set("cib_callid", str(self._last))
+        write = AskCib(self._last, "cib_commit_transact", None, transaction(commands), 0, user=attribute.user)
+        return [*asking, *build_change_alerts(attribute), write]
+
+    def delete_stale_values(self, host: str, doubted: str = "") -> list[Effect]:
+        """Delete this node's values from the CIB if the table does not know them. Non-writers may do so too.
+
+        Unset values are left to the writer, except that of the attribute `doubted`, which the writer has forgotten.
+        """
+        if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
+            attribute.values.pop(host.lower(), None)
+        self._sweeps = host
+        if not self._connected or not self._table.complete:
+            return []
+        self._last += 1
+        spared = self._table.names_of(host)
+        self._spared[self._last] = host, spared
+        path, options = leftovers_path(host, spared), CallOption.XPATH | CallOption.MULTIPLE
+        return [AskCib(self._last, "cib_delete", path, None, options)]
+
+    def swept_too_much(self, number: int, rc: int) -> bool:
+        """Return whether this reply is for a cleanup that may have deleted a newly set value."""
+        host, spared = self._spared.pop(number, ("", []))
+        if not host or rc == Rc.ENOTCONN:
+            return False
+        if not self._spared:
+            self._sweeps = ""
+        return self._table.names_of(host) != spared
+
+    def ask_for_values(self, host: str) -> Effect:
+        """Query this node's transient attributes in the CIB."""
+        self._last += 1
+        self._look = self._last
+        return AskCib(self._last, "cib_query", values_path(host), None, CallOption.XPATH)
+
+    def asked_for_values(self, number: int) -> bool:
+        return number == self._look
+
+    def _ask_for_remotes(self) -> list[Effect]:
+        """Query the CIB for remote nodes, because a name that is not a cluster node may be one."""
+        self._last += 1
+        self._question = self._last
+        return [AskCib(self._last, "cib_query", REMOTE_NODES_XPATH, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
+
+    def remotes(self, number: int, output: etree._Element | None) -> list[str] | None:
+        """Return the remote node names in a reply, or None if the reply is for another request."""
+        if number != self._question:
+            return None
+        return names_in([output, *output]) if output is not None else []
+
+    def take_placed(self, ids: Mapping[str, str]) -> list[Attribute]:
+        """Return the attributes with values that were skipped for lack of a node id that is now known."""
+        placed = self._unplaced & ids.keys()
+        self._unplaced -= placed
+        return [attribute for attribute in self._table if placed & {host.lower() for host in attribute.values}]
+
+    def finished(self, number: int) -> Attribute | None:
+        """Mark a write as finished and return its attribute, or None if the write is no longer tracked."""
+        attribute = self._table.get(self._names.pop(number, ""))
+        if attribute is None or attribute.writing != number:
+            return None
+        attribute.writing = 0
+        return attribute
+
+    def check_invariants(self) -> None:
+        for attribute in self._table:
+            assert not (attribute.private and attribute.writing), f"{attribute.name} is private but written"
+            assert not attribute.writing or self._names.get(attribute.writing) == attribute.name
+
+
+def build_change_alerts(attribute: Attribute) -> list[Effect]:
+    """Return alerts for the values that changed since the last write (docs/reference/daemons.md 6.6)."""
+    effects: list[Effect] = []
+    for value in attribute.values.values():
+        if value.untold:
+            value.untold = False
+            told = {"node": value.host, "attribute_name": attribute.name, "attribute_value": value.text or ""}
+            effects.append(SendAlert(AlertEvent(ATTRIBUTE, {**told, "nodeid": value.node_id})))
+    return effects
+
+
+def write_commands(attribute: Attribute, ids: Mapping[str, str]) -> list[etree._Element]:
+    """Return the transaction commands that write all values of an attribute to the CIB.
+
+    `ids` maps lower-case node names to node ids. Values of nodes without an id are skipped.
+    """
+    commands: list[etree._Element] = []
+    for value in attribute.values.values():
+        node_id = value.host if value.is_remote else value.node_id or ids.get(value.host.lower(), "")
+        if node_id:
+            commands.append(_write_one(attribute, value, node_id))
+    return commands
+
+
+def _write_one(attribute: Attribute, value: Value, node_id: str) -> etree._Element:
+    set_id = sanitize_id(attribute.set_id or f"status-{node_id}")
+    pair_id = f"{set_id}-{sanitize_nvpair_id(attribute.name)}"
+    user = attribute.user or "root"
+    if value.text is None:
+        node = xpath_literal(node_id)
+        path = f"/cib/status/node_state[@id={node}]/transient_attributes[@id={node}]"
+        path += (
+            f"/{attribute.set_type}[@id='{set_id}']/nvpair[@id='{pair_id}' and @name={xpath_literal(attribute.name)}]"
+        )
+        return command("cib_delete", section=path, options=CallOption.TRANSACTION | CallOption.XPATH, user=user)
+    state = etree.Element("node_state", id=node_id)
+    transient = etree.SubElement(state, "transient_attributes", id=node_id)
+    block = etree.SubElement(transient, attribute.set_type, id=set_id)
+    etree.SubElement(block, "nvpair", id=pair_id, name=attribute.name, value=value.text)
+    options = CallOption.TRANSACTION | CallOption.CAN_CREATE
+    return command("cib_modify", section="status", data=state, options=options, user=user)

@@ -1,0 +1,103 @@
+"""Writing the newest CIB to disk in the background, with retries."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Iterable
+
+from lxml import etree
+
+from hashell.model.cib.document import copy_tree
+from hashell.model.cib.version import CibVersion
+from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.stack.cib.storage import CibNotWritten, CibStorage
+from hashell.stack.faults import report_task_failure
+from hashell.stack.runtime import log_level
+
+#: Seconds until a write that failed is tried again.
+RETRY_SECONDS = 5.0
+_SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
+
+log = logging.getLogger("cib")
+
+
+class DiskWriter:
+    """Writes the newest submitted CIB in a thread, one write at a time.
+
+    A failed write, for example to a full disk, is retried every `retry` seconds without waiting for another change.
+    `on_result(serial, error)` is called after each attempt.
+    """
+
+    def __init__(
+        self,
+        storage: CibStorage,
+        retry: float = RETRY_SECONDS,
+        on_result: Callable[[int, str], None] = lambda serial, error: None,
+    ) -> None:
+        self._on_result = on_result
+        self._serial, self._is_provisional = 0, False
+        self._discarded: list[etree._Element] = []
+        self._storage = storage
+        self._retry = retry
+        self._waiting: etree._Element | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._wake = asyncio.Event()
+        self._finishing = self._failing = False
+
+    def keep_discarded(self, document: etree._Element) -> None:
+        """Queue a configuration that lost a merge, to be saved before the next write."""
+        self._discarded.append(copy_tree(document))
+
+    def write(self, document: etree._Element, serial: int = 0, *, is_provisional: bool = False) -> None:
+        self._waiting, self._serial, self._is_provisional = document, serial, is_provisional
+        self._wake.set()
+        if self._task is None or self._task.done():
+            self._task = asyncio.get_running_loop().create_task(self._work())
+            self._task.add_done_callback(report_task_failure)
+
+    async def _work(self) -> None:
+        while self._waiting is not None:
+            document, self._waiting = copy_tree(self._waiting), None
+            self._wake.clear()
+            serial, discarded = self._serial, tuple(self._discarded)
+            notes = await asyncio.to_thread(
+                self._storage.store, document, time.ctime(), discarded, is_provisional=self._is_provisional
+            )
+            error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
+            if not error:
+                del self._discarded[: len(discarded)]
+            self._on_result(serial, error)
+            if self._log_result(notes, CibVersion.of(document)) or self._finishing:
+                continue
+            if self._waiting is None:
+                self._waiting = document
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(self._retry):
+                    await self._wake.wait()
+
+    def _log_result(self, notes: list[Diagnostic], version: CibVersion) -> bool:
+        """Log a write's diagnostics, reporting a persistent failure only once, and return whether it succeeded."""
+        failed = any(isinstance(note, CibNotWritten) for note in notes)
+        if not (failed and self._failing):
+            report(notes)
+        if self._failing and not failed:
+            log.log(log_level("notice"), "wrote version %s of the CIB to disk after earlier failures", version)
+        self._failing = failed
+        return not failed
+
+    async def close(self) -> None:
+        """Wait for pending writes, giving a failing one a last attempt."""
+        self._finishing = True
+        self._wake.set()
+        if self._task is not None:
+            await self._task
+
+
+def report(notes: Iterable[Diagnostic]) -> None:
+    """Log storage diagnostics with their remedies."""
+    for note in notes:
+        remedy = note.remedy()
+        log.log(log_level(_SEVERITY[note.severity]), note.text() + (f"; {remedy}" if remedy else ""))

@@ -1,0 +1,31 @@
+"""Rewriting `cib_modify` requests so that every release increments the CIB version alike. Pure.
+
+When a `cib_modify` creates an element in a named section, Pacemaker 2.1.5 does not increment the epoch
+(docs/reference/daemons.md 2.5), so its version would diverge. It does if the element is wrapped in the section.
+"""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.model.cib.document import CallOption, find_section, section_path
+from hashell.model.cib.feature_set import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
+from hashell.model.cib.version import counter
+from hashell.model.request.edit import find_like
+
+
+def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
+    """Wrap a request's new element in its section element if the cluster has an older feature set."""
+    section = request.get("cib_section", "")
+    options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)
+    creates = request.get("cib_op") == "cib_modify" and CallOption.CAN_CREATE in options
+    payload = next(request.iterfind("cib_calldata/*"), None)
+    if not creates or payload is None or CallOption.XPATH in options or payload.tag in (section, "cib"):
+        return
+    if is_feature_set_at_least(effective_feature_set(cib.get("crm_feature_set")), TRANSACTIONS):
+        return
+    where = find_section(cib, section)
+    if (section_path(section) or "").count("/") == 3 and (where is None or find_like(where, payload) is None):
+        holder = request.find("cib_calldata")
+        assert holder is not None
+        etree.SubElement(holder, section).append(payload)

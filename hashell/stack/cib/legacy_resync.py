@@ -1,0 +1,80 @@
+"""Pushing the local CIB to Pacemaker and older hashell peers whose copy is outdated. Pure.
+
+Such peers keep incrementing their version, so their copy may come to look newer, and they then reject ours. In that
+case a patch that applies only to our copy raises its epoch above theirs, and it is sent again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.cib import patchset
+from hashell.model.cib.document import shallow_copy
+from hashell.model.cib.version import CibVersion
+from hashell.stack.effects import Effect, LogLine, SendPeer
+from hashell.stack.wire.cib import messages
+
+# Margin for the epochs that a peer may add before our CIB arrives.
+_LEAD = 10
+_ATTEMPTS = 20
+
+
+@dataclass(slots=True)
+class _Resync:
+    sent: CibVersion  # version last sent
+    above: CibVersion  # version to raise the local CIB to
+    attempts: int = _ATTEMPTS
+
+
+class LegacyResyncs:
+    """Tracks the outdated peers that must still accept the local CIB."""
+
+    def __init__(self) -> None:
+        self._peers: dict[str, _Resync] = {}
+
+    def __contains__(self, peer: str) -> bool:
+        return peer in self._peers
+
+    def forget(self, peer: str) -> None:
+        self._peers.pop(peer, None)
+
+    def begin(self, peer: str, cib: etree._Element) -> list[Effect]:
+        version = CibVersion.of(cib)
+        self._peers[peer] = _Resync(version, version)
+        return [LogLine("info", f"the CIB of {peer} is older than ours, {version}: sending ours"), *_send(peer, cib)]
+
+    def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
+        """Check a peer's version after sending it the CIB, and raise the local epoch if it rejected the copy."""
+        renewal = self._peers[peer]
+        if theirs <= renewal.sent:
+            self.forget(peer)
+            return []
+        renewal.above = theirs._replace(epoch=theirs.epoch + _LEAD, num_updates=0)
+        return self._raise_epoch(peer, cib)
+
+    def handle_epoch_raised(self, peer: str, rc: int, cib: etree._Element) -> list[Effect]:
+        """Resend the CIB after its epoch was raised, or retry raising it if another change came first."""
+        if peer not in self._peers:
+            return []
+        if rc:
+            return self._raise_epoch(peer, cib)
+        self._peers[peer].sent = CibVersion.of(cib)
+        return _send(peer, cib)
+
+    def _raise_epoch(self, peer: str, cib: etree._Element) -> list[Effect]:
+        renewal = self._peers[peer]
+        renewal.attempts -= 1
+        if not renewal.attempts:
+            self.forget(peer)
+            return [LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting our copy as older")]
+        patch = patchset.create(shallow_copy(cib), messages.with_version(shallow_copy(cib), renewal.above))
+        request = messages.command("cib_apply_diff", data=patch)
+        request.set(messages.LIFTED_FOR, peer)
+        return [SendPeer(request, None)]
+
+
+def _send(peer: str, cib: etree._Element) -> list[Effect]:
+    """Send the CIB to a peer, followed by a request for its resulting version."""
+    return [SendPeer(messages.copy_for(peer, cib), peer), SendPeer(messages.greeting(CibVersion.of(cib)), peer)]

@@ -1,0 +1,38 @@
+"""Splitting CIB transactions into separate commands for older nodes that do not support them. Pure."""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.model.cib.document import CallOption, copy_tree
+from hashell.model.cib.feature_set import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
+from hashell.model.cib.version import counter
+from hashell.model.request.apply import CibRequest
+
+# Attributes that each command inherits from the request.
+_ASKED_BY = ("cib_clientid", "cib_clientname", "acl_target", "cib_user", "src")
+
+
+def needs_splitting(cib: etree._Element, request: etree._Element) -> bool:
+    """Return whether the request is a transaction that the cluster's feature set does not support."""
+    kept = effective_feature_set(cib.get("crm_feature_set"))
+    return request.get("cib_op") == "cib_commit_transact" and not is_feature_set_at_least(kept, TRANSACTIONS)
+
+
+def extract_commands(request: etree._Element) -> list[etree._Element]:
+    """Return a transaction's commands as separate requests from the same client. Only the last gets a reply.
+
+    They must be exactly the commands that `perform` would run, because its dry run decides whether they are sent.
+    """
+    found = [copy_tree(element) for element in CibRequest.of(request).commands or ()]
+    answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)
+    for command in found:
+        last = command is found[-1]
+        options = counter(command, "cib_callopt") & ~CallOption.TRANSACTION
+        options |= answered if last else CallOption.DISCARD_REPLY
+        command.set("cib_callopt", str(int(options)))
+        command.set("cib_callid", request.get("cib_callid", "") if last else "0")
+        for name in _ASKED_BY:
+            if (value := request.get(name)) is not None:
+                command.set(name, value)
+    return found

@@ -1,0 +1,29 @@
+"""Handling of virtual IPs that were assigned manually on this host while another node runs them.
+
+This host stops answering ARP and neighbour solicitations for them. Other traffic passes, because a load balancer may
+send to several hosts that share one address.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from hashell.stack.lease.filter import Filter, address_key
+from hashell.stack.lease.interfaces import list_answering
+
+
+class DuplicateAddresses:
+    """Detects and hides duplicate virtual IPs. `addresses` is the result of the last check."""
+
+    def __init__(self, found: Filter) -> None:
+        self.addresses: tuple[str, ...] = ()
+        self._filter = found
+
+    def look(self, elsewhere: Collection[str]) -> None:
+        """Hide the local addresses that are in `elsewhere` (active on other nodes); unhide the rest. Raises OSError."""
+        here = {address_key(address) for address in list_answering()} if elsewhere else set()
+        both = [address for address in elsewhere if address_key(address) in here]
+        for address in self._filter.hidden():
+            if address not in both:
+                self._filter.drop_address(address)
+        self.addresses = tuple(address for address in both if self._filter.hide_address(address))

@@ -1,0 +1,30 @@
+"""Removal of a stopped node's lease filter once none of its addresses is assigned.
+
+An address that is still assigned may also be active on another node, and only the filter prevents a conflict. So the
+filter never opens on a timer.
+"""
+
+from __future__ import annotations
+
+from hashell.stack.lease.filter import Filter, pin_directory
+from hashell.stack.lease.interfaces import list_addresses
+
+
+def remove_if_unused(found: Filter) -> list[str]:
+    """Remove the filter unless some of its addresses are still assigned, and return those. Raises OSError."""
+    try:
+        here = sorted(list_addresses().intersection(found.addresses()))
+    except OSError:
+        found.close()
+        raise
+    if here:
+        found.close()
+    else:
+        found.remove()
+    return here
+
+
+def release() -> list[str]:
+    """Remove this network namespace's filter if possible; return the addresses that prevent it. Raises OSError."""
+    found = Filter.find(pin_directory())
+    return [] if found is None else remove_if_unused(found)

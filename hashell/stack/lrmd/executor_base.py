@@ -1,0 +1,89 @@
+"""The I/O layer of the executor, shared by cluster nodes and remote nodes: clients, agents and timers."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import time
+
+from hashell.model.diagnostics import HashellError
+from hashell.model.operation import OperationResult
+from hashell.ra.agent import AgentId
+from hashell.ra.classes import AgentClass
+from hashell.ra.orphans import AgentRecord
+from hashell.ra.registry import AgentRegistry, standard_classes
+from hashell.ra.secrets import secrets_folder
+from hashell.settings import NodeSettings
+from hashell.stack.daemon_base import Daemon
+from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.lrmd.agents import AgentRuns
+from hashell.stack.lrmd.core import Executor
+from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.lrmd.toolserver import serve_tools
+from hashell.stack.wire.access.gate import Gate
+from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.pacemaker.server import Client, Request
+
+log = logging.getLogger(__name__)
+
+# The node's configured initial state, online or standby (docs/reference/daemons.md 7).
+_START_STATE = "PCMK_node_start_state"
+
+
+class ExecutorBase(Daemon[Executor]):
+    """Base class of the executor daemons. It runs the agent classes that `choose_classes` selects."""
+
+    def __init__(self, settings: NodeSettings, stop: asyncio.Event, name: str) -> None:
+        super().__init__(settings, stop, name, clock=time.monotonic)
+        self._began = self.now()
+        self._record = AgentRecord(settings.run_dir / "agents-lrmd")
+        classes = self.choose_classes(standard_classes(settings, record=self._record))
+        self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
+        runs = self.own(AgentRuns(settings, self._registry, self._finished))
+        self.serve("lrmd", gate=Gate("lrmd"))
+        self.actions |= {
+            RunAgent: runs.start,
+            RunAlert: runs.start_alert,
+            KillRun: runs.kill,
+            FetchMetadata: lambda asked: self.tasks.start(self._fetch(asked.agent)),
+        }
+
+    def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
+        """Return the agent classes to use. Subclasses filter and configure them."""
+        return classes
+
+    def make_core(self) -> Executor:
+        return Executor(self._began, os.environ.get(_START_STATE, ""))
+
+    async def start(self) -> None:
+        self.settings.agent_dir.mkdir(parents=True, exist_ok=True)
+        await self._record.kill_orphans()
+        await self.listen()
+        self.tasks.start(serve_tools(self.settings))
+
+    def opened(self, client: Client) -> None:
+        self.core.connected(client.id, privileged=client.privileged)
+
+    def request(self, client: Client, request: Request) -> None:
+        if request.wants_response:
+            super().request(client, request)
+        else:
+            log.warning("dropped a request from %r that does not ask for a response", client)
+
+    def refused(self, client: Client, request: Request, verdict: Verdict) -> None:
+        self.perform(self.core.refuse(client.id, request.id, denied=verdict is Verdict.DENIED))
+
+    def _finished(self, run: int, result: OperationResult) -> None:
+        self.perform(self.core.agent_ended(run, result, self.now(), time.time()))
+
+    async def _fetch(self, agent: AgentId) -> None:
+        text, reason = None, ""
+        try:
+            text = await self._registry.metadata_text(agent)
+        except HashellError as error:
+            reason = error.diagnostics[0].text()
+        except Exception as error:  # a broken agent or invalid name must not crash the executor
+            log.exception("cannot get the metadata of %s", agent)
+            reason = f"Internal error of the executor: {error}"
+        self.perform(self.core.metadata(agent, text, reason))

@@ -1,0 +1,120 @@
+"""Reading this node's fencing configuration from the CIB: devices, levels, node attributes and ids. Pure."""
+
+from __future__ import annotations
+
+import re
+from copy import deepcopy
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_watchdog_targets, has_fence_device
+from hashell.model.values.dates import from_epoch
+from hashell.model.values.scores import score
+from hashell.stack.stonithd.arguments import agent_action
+from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.placement import device_id, find_allowed_node, locate_devices
+from hashell.stack.stonithd.self_fencing import AGENT
+from hashell.stack.stonithd.topology import LevelKey, read_level
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.workingset import WorkingSet
+
+_RELEVANT = re.compile(
+    r"/cib/configuration/(resources|constraints|rsc_defaults|nodes|fencing-topology|tags|crm_config)\b"
+)
+_WHOLE = ("/cib", "/cib/configuration")
+
+
+@dataclass
+class FencingConfiguration:
+    """The fencing configuration as it applies to one node.
+
+    Node names are lower-case, except in `levels` and `nodeids`. `stay_off` lists all devices that map reboot to `off`,
+    including those that this node may not use.
+    """
+
+    devices: list[DeviceSpec] = field(default_factory=list)
+    stay_off: frozenset[str] = frozenset()
+    levels: list[tuple[LevelKey, int, list[str]]] = field(default_factory=list)
+    attributes: dict[str, dict[str, str]] = field(default_factory=dict)
+    nodeids: dict[str, str] = field(default_factory=dict)
+    waiting_ms: int = 0  # time to wait for watchdog self-fencing
+    have_watchdog: bool = False
+    self_fencing: frozenset[str] | None = None  # nodes that self-fence; None for all
+
+
+def concerns_fencing(notification: etree._Element) -> bool:
+    """Whether a CIB change notification touches anything that read_configuration reads."""
+    for change in notification.iter("change"):
+        path = change.get("path") or ""
+        if change.get("operation") == "move":
+            continue
+        if _RELEVANT.match(path):
+            return True
+        if path in _WHOLE and change.get("operation") in ("create", "delete", "replace"):
+            return True
+    return False
+
+
+def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingConfiguration:
+    """Return the fencing configuration for node `local` at `wall` (epoch seconds), without modifying the CIB."""
+    copy = deepcopy(cib)
+    status = copy.find("status")
+    if status is not None:
+        status.clear()
+    found = FencingConfiguration()
+    query = CibQuery(copy, from_epoch(int(wall)))
+    _read_nodes(query, found)
+    _read_self_fencing(query, found)
+    for element in copy.iterfind("configuration/fencing-topology/fencing-level"):
+        if (level := read_level(element)) is not None:
+            found.levels.append(level)
+    if has_fence_device(query):
+        _read_devices(copy, local, wall, found)
+    return found
+
+
+def _read_nodes(query: CibQuery, found: FencingConfiguration) -> None:
+    for node in query.root.iterfind("configuration/nodes/node"):
+        name = node.get("uname")
+        if not name:
+            continue
+        found.nodeids[name] = node.get("id") or ""
+        found.attributes[name.lower()] = dict(query.attributes(node, "instance_attributes"))
+
+
+def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
+    found.waiting_ms = read_watchdog_option_ms(query.options().sources())
+    found.have_watchdog = query.options().flag("have-watchdog")
+    found.self_fencing = find_watchdog_targets(query)
+
+
+def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:
+    from hashell.stack.pengine.operations.parameters import parameters
+
+    ws, leaves = locate_devices(cib, wall)
+    specs = [_device(ws, leaf, local) for leaf in leaves]
+    found.devices = list({s.id: s for s in reversed(specs) if s is not None and s.agent != AGENT}.values())
+    found.devices.reverse()
+    found.stay_off = frozenset(
+        device_id(leaf)
+        for leaf in leaves
+        if any(agent_action(parameters(ws, leaf, node), "reboot") == "off" for node in ws.nodes)
+    )
+
+
+def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
+    """Return the device's definition for this node, or None if the node may not use it."""
+    if (node := find_allowed_node(rsc, local)) is None:
+        return None
+    from hashell.stack.pengine.operations.parameters import parameters
+
+    params = dict(parameters(ws, rsc, node))
+    agent = rsc.xml.get("type") or ""
+    unfences = rsc.meta.get("provides", "").lower() == "unfencing"
+    return DeviceSpec(device_id(rsc), agent, params, score(rsc.meta.get("priority")), unfences) if agent else None

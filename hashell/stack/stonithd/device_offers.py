@@ -1,0 +1,55 @@
+"""The fence devices that a peer offers for a target in its query reply (docs/reference/daemons.md 5.3). Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.values.scalars import integer_of
+from hashell.stack.stonithd.device import Support
+
+
+@dataclass(frozen=True)
+class Offer:
+    """A device offered by a peer, with its timeout (None for the request's) and maximum delay per action.
+
+    `barred` are the actions that the peer may not or cannot run on the target. A device that `unfences` must run `on`
+    before the target can start resources.
+    """
+
+    id: str
+    verified: bool
+    timeouts: dict[str, int | None]
+    delays: dict[str, int]
+    barred: frozenset[str] = frozenset()
+    unfences: bool = False
+    agent: str = ""
+
+
+def read_offers(answer: etree._Element, action: str) -> dict[str, Offer]:
+    """Parse the devices in the reply to a query for `action`, keyed by id."""
+    found = {}
+    for item in answer.iter("st_device_id"):
+        if ident := item.get("id"):
+            found[ident] = _read(ident, item, action)
+    return found
+
+
+def _read(ident: str, item: etree._Element, action: str) -> Offer:
+    parts = {action: item, **{child.get("id") or "": child for child in item.iterfind("st_device_action")}}
+    barred = {name for name, part in parts.items() if part.get("st_action_disallowed") == "true"}
+    if not integer_of(item, "st_device_support_flags", Support.ON) & Support.ON:  # older peers send no flags
+        barred.add("on")
+    return Offer(
+        ident,
+        verified=item.get("st_monitor_verified") == "1",
+        timeouts={name: integer_of(part, "st_action_timeout") or None for name, part in parts.items()},
+        delays={
+            name: max(integer_of(part, "st_delay_max"), integer_of(part, "st_delay_base"))
+            for name, part in parts.items()
+        },
+        barred=frozenset(barred),
+        unfences="on" in parts and parts["on"].get("st_required") == "1",
+        agent=item.get("agent") or "",
+    )

@@ -1,0 +1,138 @@
+"""Exchange of histories between fencers (docs/reference/ipc.md 3.5). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+
+from lxml import etree
+
+from hashell.model.agent_codes import ExecStatus
+from hashell.stack.effects import Effect, SendPeer, SetTimer
+from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED
+from hashell.stack.wire.stonithd import messages
+from hashell.stack.wire.stonithd.messages import CallOption
+from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
+
+_EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while it was in charge")
+
+
+@dataclass
+class MergeResult:
+    """The result of a history merge: the operations it `closed`, and the entries that the peer lacks (`news`)."""
+
+    changed: bool = False
+    closed: list[FenceOp] = field(default_factory=list)
+    news: list[FenceOp] = field(default_factory=list)
+
+
+# Timer for sending the history to new peers, and the seconds between the turns of successive fencers.
+TIMER = "history"
+_TURN = 0.2
+
+
+class HistoryBroadcaster:
+    """Decides when this fencer broadcasts its full history unsolicited.
+
+    Pacemaker's fencers never ask for it, and rely on a Pacemaker DC to trigger a sync. So hashell fencers take turns,
+    in name order, until one has sent the history to the new members.
+    """
+
+    def __init__(self, local: str, history: History) -> None:
+        self._local = local
+        self._history = history
+        self._due = False
+
+    def handle_membership(self, before: Sequence[str], members: Sequence[str], joined: Sequence[str]) -> list[Effect]:
+        """Broadcast the history, or schedule a broadcast, after fencers joined the group."""
+        if not any(name != self._local for name in joined) or self._local not in members:
+            return []
+        if self._local in joined or all(name == self._local for name in before):
+            # A restarted fencer has no history. Broadcasting that makes the peers send theirs.
+            return [self._all()]
+        if not self._history.ops:
+            return []
+        self._due = True
+        return [SetTimer(TIMER, _TURN * (1 + sorted(members).index(self._local)))]
+
+    def over(self) -> list[Effect]:
+        """Broadcast the history on this fencer's turn, unless a peer has already sent all of it."""
+        due, self._due = self._due, False
+        return [self._all()] if due else []
+
+    def heard(self, *, all_known: bool) -> None:
+        """Cancel the scheduled broadcast if a received history contained all our entries (`all_known`)."""
+        self._due = self._due and not all_known
+
+    def _all(self) -> SendPeer:
+        return SendPeer(broadcast_message(list(self._history.ops.values())))
+
+
+def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
+    """Build a broadcast of these operations, to which peers respond with any others they know."""
+    options = int(CallOption.BROADCAST | CallOption.DISCARD_REPLY)
+    message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
+    message.set("st_callopt", str(options))
+    wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
+    history = etree.SubElement(wrapper, "st_history")
+    history.extend([messages.history_entry(op, with_id=True) for op in ops if _is_shared(op)])
+    return message
+
+
+def cleanup_message(target: str) -> etree._Element:
+    """Build a broadcast that clears the target's completed operations ('' for all) from every history."""
+    options = int(CallOption.CLEANUP | CallOption.DISCARD_REPLY)
+    message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
+    message.set("st_callopt", str(options))
+    wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
+    if target:
+        wrapper.set("st_target", target)
+    return message
+
+
+def merge(
+    history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
+) -> MergeResult:
+    """Merge a peer's history into the local one: add unknown entries and the results of pending operations.
+
+    `goes_on(op)` returns whether an operation stays pending although a peer that was away has abandoned it.
+    """
+    merged = MergeResult()
+    seen: dict[str, None] = {}
+    for element in message.iter("st_execute"):
+        entry = messages.read_history_entry(element)
+        if entry is None or not entry.id:
+            continue
+        seen[entry.id] = None
+        known = history.ops.get(entry.id)
+        if known is None and entry.id in history.dropped:
+            merged.news += [history.dropped[entry.id]] if entry.pending else []
+        elif known is None and entry.outcome in (ALREADY_FENCED, TARGET_REJOINED):
+            history.drop(entry)
+        elif known is None:
+            merged.changed = True
+            if entry.pending and entry.origin == local:
+                entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall
+                merged.news.append(entry)
+            history.add(entry)
+        elif _has_better_result(entry, known) and not (entry.given_up and goes_on(known)):
+            merged.closed += [known] if known.pending else []
+            known.state, known.outcome = entry.state, entry.outcome
+            known.delegate, known.completed = entry.delegate, entry.completed
+            merged.changed = True
+        elif not known.pending and (entry.pending or _has_better_result(known, entry)):
+            merged.news.append(known)
+    merged.news += [op for op in history.ops.values() if op.id not in seen and _is_shared(op)]
+    return merged
+
+
+def _has_better_result(told: FenceOp, known: FenceOp) -> bool:
+    if told.pending:
+        return False
+    return not known.completed if known.pending else known.given_up and not told.given_up
+
+
+def _is_shared(op: FenceOp) -> bool:
+    """Return whether an operation is shared with peers. Duplicates are not, as no broadcast would close them."""
+    return op.state != State.DUPLICATE

@@ -1,0 +1,66 @@
+"""Unique marks that distinguish successive fencer processes on a node (docs/reference/daemons.md 5.3). Pure.
+
+The process group reports only PIDs. A rebooted host may reuse one, and a new one does not prove a reboot. So each
+fencer announces a mark, and a self-fencing request names the intended one. Only the target can tell whether it has
+rebooted since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.model.agent_codes import ExecStatus
+from hashell.stack.wire.stonithd.messages import FIRST, MARK
+from hashell.stack.wire.stonithd.operation import Outcome
+
+# The reply to a self-fencing request that predates the node's reboot.
+ALREADY_REBOOTED = Outcome(ExecStatus.DONE, 0, "it was started anew")
+
+
+class Process(NamedTuple):
+    """The identity of a fencer process. `respawned` means that it is not the first since its node started."""
+
+    mark: str = ""
+    respawned: bool = False
+
+    def add_identity(self, greeting: etree._Element) -> etree._Element:
+        if self.mark:
+            greeting.set(MARK, self.mark)
+            greeting.set(FIRST, "false" if self.respawned else "true")
+        return greeting
+
+    def has_rebooted_since(self, mark: str | None) -> bool:
+        """Return whether this fencer's node has booted since the fencer with `mark` ran there.
+
+        A mark has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
+        """
+        if mark is None or mark == self.mark or self.respawned:
+            return False
+        boot = self.mark.partition("@")[2]
+        return not boot or boot != mark.partition("@")[2]
+
+
+class PeerIdentities:
+    """The process identities of peer fencers, by case-insensitive node name."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, Process] = {}
+        self._believed: set[str] = set()  # assumed not to have restarted, until they announce themselves
+
+    def of(self, node: str) -> Process:
+        """Return the identity that the node's fencer last announced. It has no mark for Pacemaker or if unknown."""
+        return self._known.get(node.lower(), Process(respawned=True))
+
+    def resumed(self, nodes: Iterable[str]) -> None:
+        self._believed.update(node.lower() for node in nodes)
+
+    def is_another(self, sender: str, greeting: etree._Element) -> bool:
+        """Record a peer's announced identity, and return whether it was wrongly assumed not to have restarted."""
+        name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
+        mistaken = name in self._believed and self._known.get(name, process) != process
+        self._believed.discard(name)
+        self._known[name] = process
+        return mistaken

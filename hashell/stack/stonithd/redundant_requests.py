@@ -1,0 +1,104 @@
+"""Detection of fencing requests that have become redundant before they are executed. Pure.
+
+A request can wait long if a device fails or has a delay. Meanwhile the target may be fenced for another client or
+rejoin, and a further reboot would hit a node that is starting or already in service.
+
+If the target was fenced meanwhile, the requests pending at that time succeed. So does a controller's request shortly
+afterwards, which was decided without that knowledge. A user's new request is always executed.
+
+If the target rejoined or restarted, a controller's request is cancelled. The controller decides again at the join, when
+it knows what runs there.
+
+The group's total order ensures that all messages before the request have been seen. In any doubt the node is fenced: if
+it was seen or unfenced since, quorum was lost, or its joins were not tracked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass
+
+from hashell.model.agent_codes import ExecStatus
+from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.membership_view import MembershipView
+from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
+
+ALREADY_FENCED = Outcome(ExecStatus.DONE, 0, "it was fenced already")
+TARGET_REJOINED = Outcome(ExecStatus.CANCELLED, 1, "it is back since this was asked for")
+# Seconds for which a controller may be unaware of a fencing. It is short for a remote node, which is reconnected as
+# soon as the result is known, without any membership event.
+_OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
+
+
+@dataclass(frozen=True)
+class _LastFencing:
+    """A node's last successful fencing. `asked` holds the ids of other clients' operations pending at that time."""
+
+    by: FenceOp
+    at: float  #: by the clock of `FenceOp.heard_at`
+    limit: float  # seconds for which it also satisfies controllers' later requests
+    asked: frozenset[str]
+
+
+class RedundancyTracker:
+    """Tracks successful fencing and node rejoins to recognize redundant requests."""
+
+    def __init__(self, ring: MembershipView, history: History) -> None:
+        self._ring = ring
+        self._history = history
+        self._fenced: dict[str, _LastFencing] = {}
+        self._quorate = True
+
+    def note(self, op: FenceOp, now: float) -> FenceOp:
+        """Record the target's current state in a new operation. Unfencing invalidates its earlier fencing."""
+        op.heard_at = now
+        if op.action == "on":
+            self._fenced.pop(op.target.lower(), None)
+        return self._ring.note(op)
+
+    def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
+        """Record a successful fencing, unless the target may have returned before the result arrived."""
+        name = op.target.lower()
+        self._fenced.pop(name, None)
+        pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
+        known = self._quorate and not op.target_may_have_restarted and op.arrival == self._ring.arrival(op.target)
+        if not known or any(each.action == "on" for each in (op, *pending)):
+            return
+        asked = frozenset(other.id for other in pending if other.client_id != op.client_id)
+        self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
+
+    def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
+        """Forget the earlier fencing of nodes whose fencer rejoined, and count restarts of those not `resumed`."""
+        names = {node.lower() for node in nodes}
+        for name in names:
+            self._fenced.pop(name, None)
+        anew = names.difference(node.lower() for node in resumed)
+        for op in self._open():
+            if op.target.lower() in anew:
+                op.rejoins += 1
+
+    def _open(self) -> Iterator[FenceOp]:
+        """Yield the incomplete operations, including those whose result broadcast has not returned yet."""
+        return (op for op in self._history.ops.values() if not op.completed)
+
+    def quorum(self, quorate: bool) -> None:
+        """Forget earlier fencing on quorum loss, because its targets may rejoin another partition unnoticed."""
+        self._quorate = quorate
+        if not quorate:
+            self._fenced.clear()
+            for op in self._open():
+                op.outvoted = True
+
+    def outcome(self, op: FenceOp) -> Outcome | None:
+        """Return the outcome of a redundant operation, or None if it must be executed."""
+        if op.action == "on" or op.arrival is None:
+            return None
+        arrival, controller = self._ring.arrival(op.target), op.by_controller
+        if controller and op.target in self._ring and (op.lost or op.arrival != arrival):
+            return TARGET_REJOINED
+        done = self._fenced.get(op.target.lower())
+        if done is None or done.by.arrival != arrival or done.by.client_id == op.client_id:
+            return None
+        in_time = op.id in done.asked and (controller or op.action == done.by.action)
+        in_vain = controller and op.lost and op.heard_at - done.at <= done.limit
+        return ALREADY_FENCED if in_time or in_vain else None

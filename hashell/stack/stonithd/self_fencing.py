@@ -1,0 +1,146 @@
+"""Watchdog self-fencing: which nodes support it, and how long to wait for their reset. Pure.
+
+A watchdog resets a node that hangs or loses quorum (docs/reference/sbd.md 5.2). If no device can fence such a node, the
+others wait (docs/internals/timing.md) and then consider it reset. Pacemaker assumes this of every node, because it
+refuses to run without sbd while the option is set. hashell's fencers announce their watchdog instead, and a node whose
+watchdog is absent or unknown is never considered reset.
+
+Fencers pass lost nodes' announcements on to new peers and save them, because all may restart while a node is away. A
+saved "no watchdog" overrides other saved values, because their ages are unknown. If Pacemaker fencers are present, a
+node without a watchdog must leave.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from math import inf
+
+from lxml import etree
+
+from hashell.model.agent_metadata import Action, AgentMetadata
+from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
+from hashell.model.timing import RingTiming, compute_self_fencing_wait
+from hashell.model.values.scalars import integer_of
+from hashell.stack.effects import Effect
+from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.wire.stonithd import messages
+from hashell.stack.wire.stonithd.messages import RESETS_IN
+from hashell.stack.wire.stonithd.operation import NO_DEVICE, Outcome
+
+AGENT, DEVICE = WATCHDOG_AGENT, WATCHDOG_DEVICE
+# Metadata of the built-in watchdog device, which has no agent executable.
+METADATA = AgentMetadata(
+    name=AGENT,
+    actions=(
+        *(Action(name=name, on_target=True) for name in ("off", "reboot")),
+        *(Action(name=name) for name in ("monitor", "list", "status", "metadata")),
+    ),
+)
+# Marks an entry that comes from the sender's saved state. Only "no watchdog" is shared this way.
+_KEPT = "kept"
+# Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
+_WATCHDOG_GRACE = 10.0
+
+
+@dataclass(frozen=True, slots=True)
+class MustLeave(Effect):
+    """Stop this node, because peers would wrongly assume that it self-fences when lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class SaveWatchdogTimeouts(Effect):
+    """Save each node's watchdog timeout for the next fencer: in ms, 0 for no watchdog, None if not announced."""
+
+    told: Mapping[str, int | None]
+
+
+class SelfFencing:
+    """The nodes' watchdog state as known on node `local`. `before` is the state that the previous fencer saved."""
+
+    def __init__(self, local: str, before: Mapping[str, int | None]) -> None:
+        self.local = local
+        self._before = dict(before)
+        self.waiting_ms = 0  # stonith-watchdog-timeout; 0 disables self-fencing
+        self.have_watchdog = False  # the `have-watchdog` cluster property
+        self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
+        self.resets_in = 0  #: the milliseconds after which this node is reset, 0 for never
+        self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
+        self._unguarded_since: float | None = None
+        self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
+
+    def set_timing(self, ring: RingTiming, now: float) -> None:
+        """Adopt the current membership timeouts.
+
+        A node that was cut off before a reload still runs with the old ones, so those count until they have expired.
+        """
+        former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
+        self._detections = {**former, ring.detection: inf}
+
+    def greeting(self) -> etree._Element:
+        """Build the message that announces this fencer and the watchdog timeouts it knows."""
+        poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
+        poke.set(RESETS_IN, str(self.resets_in))
+        for name, resets_in in self._told.items():
+            if resets_in is not None:
+                etree.SubElement(poke, "node", uname=name).set(RESETS_IN, str(resets_in))
+        for name, resets_in in self._before.items():
+            if resets_in == 0 and name not in self._told:
+                etree.SubElement(poke, "node", {"uname": name, RESETS_IN: "0", _KEPT: "true"})
+        return poke
+
+    def record_greeting(self, sender: str, poke: etree._Element) -> list[Effect]:
+        told, known = poke.get(RESETS_IN), self._known
+        self._told[sender.lower()] = None if told is None else integer_of(poke, RESETS_IN)
+        for node in poke.iterchildren("node"):
+            name, resets_in = (node.get("uname") or "").lower(), integer_of(node, RESETS_IN)
+            if node.get(_KEPT):
+                self._before[name] = resets_in
+            else:
+                self._told.setdefault(name, resets_in)
+        return [SaveWatchdogTimeouts(self._known)] if self._known != known else []
+
+    @property
+    def _known(self) -> dict[str, int | None]:
+        return {**self._before, **self._told}
+
+    def device(self) -> DeviceSpec | None:
+        """Return the watchdog device through which this node fences itself on request, or None."""
+        active = self.waiting_ms and self.resets_in and (self.only is None or self.local.lower() in self.only)
+        return DeviceSpec(DEVICE, AGENT, {"pcmk_host_list": self.local}) if active else None
+
+    def seconds(self, target: str) -> float:
+        """Return the seconds after which the target has certainly self-fenced, or 0 if self-fencing is disabled."""
+        # Pacemaker announces no timeout. Assume ours, as Pacemaker does for a negative option.
+        told = self._known.get(target.lower()) or self.resets_in
+        detection = max(self._detections, default=0.0)
+        return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
+
+    def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
+        """Return whether the target certainly self-fences and, if it should but may not, a failure with the reason.
+
+        Remote nodes never qualify, because they announce no watchdog.
+        """
+        if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
+            return False, None
+        known = self._known
+        told = known.get(target.lower(), 0)
+        if told or (told is None and self.have_watchdog):
+            return True, None
+        why = "no watchdog resets" if target.lower() in known else "nobody knows whether a watchdog resets"
+        return False, replace(NO_DEVICE, reason=f"{why} {target}")
+
+    def must_leave(self, members: Collection[str], now: float, *, guarded: bool) -> bool:
+        """Return whether this node must stop because Pacemaker peers would wrongly assume that it self-fences.
+
+        `guarded` means that sbd or hashell feeds the watchdog. Older hashell fencers announce no watchdog either, but
+        their clusters have `have-watchdog=false`.
+        """
+        others = any(name.lower() in self._told and self._told[name.lower()] is None for name in members)
+        in_time = guarded and self.resets_in <= self.waiting_ms
+        if in_time or not (self.waiting_ms and self.have_watchdog and others):
+            self._unguarded_since = None
+            return False
+        if self._unguarded_since is None:
+            self._unguarded_since = now
+        return now - self._unguarded_since >= _WATCHDOG_GRACE

@@ -1,0 +1,107 @@
+"""Resources that are down because the user stopped them, or stopped or demoted one of their dependencies."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from hashell.model.values.scores import score
+from hashell.stack.pengine.kinds import INF, Role, Variant, parse_role
+
+if TYPE_CHECKING:
+    from lxml import etree
+
+    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.workingset import WorkingSet
+
+_PROMOTED = ("promoted", "master")
+
+
+def find_demoted_clones(ws: WorkingSet) -> list[Resource]:
+    """Return the promotable clones that have target-role Unpromoted and no promoted instance."""
+    found = []
+    for top in ws.resources:
+        leaves = list(top.leaves()) if top.promotable and top.variant == Variant.CLONE else []
+        wanted = {parse_role(leaf.meta.get("target-role")) for leaf in leaves}
+        if wanted == {Role.UNPROMOTED} and not any(leaf.orig_role == Role.PROMOTED for leaf in leaves):
+            found.append(top)
+    return found
+
+
+def find_disabled_resources(ws: WorkingSet) -> dict[str, str]:
+    """Map the key of each deliberately inactive resource to the stopped or demoted resource responsible, possibly
+    itself.
+    """
+    found: dict[str, str] = {}
+    for top in ws.resources:
+        for rsc in top.walk():
+            if parse_role(rsc.meta.get("target-role")) == Role.STOPPED:
+                for part in rsc.walk():
+                    found.setdefault(part.id, rsc.display_id())
+    unled = {top.id for top in find_demoted_clones(ws)}
+    for needing, needed in _constraint_dependencies(ws, of_primary=True) if unled else ():
+        for part in needing.walk() if needed.top().id in unled else ():
+            found.setdefault(part.id, needed.top().display_id())
+    if not found:
+        return {}
+    needs = list(list_dependencies(ws))
+    before = 0
+    while before != len(found):  # propagate to dependent resources
+        before = len(found)
+        for needing, needed in needs:
+            leaves = [leaf.id for leaf in needed.leaves()]
+            if needing.id not in found and leaves and all(leaf in found for leaf in leaves):
+                for part in needing.walk():
+                    found.setdefault(part.id, found[leaves[0]])
+    return found
+
+
+def list_dependencies(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
+    """Yield a (dependent, dependency) pair for each mandatory dependency from groups and constraints."""
+    yield from _group_dependencies(ws)
+    yield from _constraint_dependencies(ws)
+
+
+def _group_dependencies(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
+    """Yield each member of an ordered or colocated group with its predecessor."""
+    for top in ws.resources:
+        for rsc in top.walk():
+            if rsc.variant == Variant.GROUP and (rsc.group.ordered or rsc.group.colocated):
+                yield from zip(rsc.children[1:], rsc.children)
+
+
+def _constraint_dependencies(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tuple[Resource, Resource]]:
+    """Yield (dependent, dependency) for mandatory colocations and orderings, except those that only restrict promotion.
+
+    With `of_primary`, yield only dependencies on a promoted role.
+    """
+    named: dict[str, Resource] = {}
+    for top in ws.resources:
+        for rsc in top.walk():
+            named.setdefault(rsc.xml_id(), rsc)
+    for element in ws.cib.iterfind("configuration/constraints/*"):
+        named_role = (element.get("with-rsc-role") or element.get("first-action") or "").lower()
+        if of_primary and named_role not in (*_PROMOTED, "promote"):
+            continue
+        pair = _parse_dependency(element) if not len(element) else None
+        if pair is not None and pair[0] in named and pair[1] in named:
+            yield named[pair[0]], named[pair[1]]
+
+
+def _parse_dependency(element: etree._Element) -> tuple[str, str] | None:
+    """Return the (dependent, dependency) ids of a constraint, or None if it is not mandatory for starting."""
+    if element.tag == "rsc_colocation":
+        own = (element.get("rsc-role") or "").lower() in _PROMOTED
+        binding = score(element.get("score")) >= INF and not own
+        return (element.get("rsc", ""), element.get("with-rsc", "")) if binding else None
+    if element.tag != "rsc_order" or element.get("score") or element.get("kind", "Mandatory").lower() != "mandatory":
+        return None
+    first, then = (
+        element.get("first-action", "start"),
+        element.get("then-action") or element.get("first-action", "start"),
+    )
+    return (
+        (element.get("then", ""), element.get("first", ""))
+        if first in ("start", "promote") and then == "start"
+        else None
+    )

@@ -1,0 +1,95 @@
+"""The events of all nodes' logs merged into one history of nodes, quorum, fencing and resources. Pure."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from hashell.lightclass import replace
+from hashell.model.events import Event, EventId
+from hashell.model.text.excerpts import summarize
+from hashell.status.history.logtext import LogLine
+from hashell.status.history.losses import find_losses
+from hashell.status.history.names import Names
+
+#: Seconds within which the reports of several nodes are about the same event.
+_SAME = 10.0
+_DONE = {
+    "start": "started",
+    "stop": "stopped",
+    "promote": "was promoted",
+    "demote": "was demoted",
+    "migrate_from": "arrived",
+}
+
+
+def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
+    """Return the significant events in order of time, each once, however many nodes have logged it."""
+    lost = [(node, loss.last_sign(node)) for loss in find_losses(lines, names) for node in loss.nodes]
+    found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
+    met: dict[str, float] = {}
+    for line in lines:
+        if line.field(EventId.MEMBERSHIP_FORMED, "joined"):
+            met[line.node] = line.when
+        for event in _describe(line, names):
+            # An isolated node reports that all the others have left.
+            alone = any(node == line.node and met.get(node, 0.0) < when < line.when for node, when in lost)
+            missed = any(node == event.subject and abs(line.when - when) <= _SAME for node, when in lost)
+            if event.id is EventId.QUORUM_LOST and alone:
+                text = f"{line.node} is isolated and has no quorum"
+                found.append(EventId.NODE_ISOLATED.create(text, when=line.when, node=line.node))
+            elif not (event.id is EventId.NODE_LEFT and (alone or missed)):
+                found.append(replace(event, when=line.when))
+    return list(_drop_repetitions(sorted([*_find_failures(lines), *found], key=lambda event: event.when)))
+
+
+def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
+    """Yield each event once. A second start counts if the resource was stopped in between."""
+    last: dict[str, Event] = {}
+    for event in events:
+        key = f"{event['resource']} {event['node']}" if event["resource"] else event.text
+        before = last.get(key)
+        if before is None or before.text != event.text or event.when - before.when > _SAME:
+            yield event
+        last[key] = event
+
+
+def _find_failures(lines: list[LogLine]) -> Iterator[Event]:
+    """Yield each failed operation from one of its reports, preferring those that have the output."""
+    sources: dict[tuple[str, int], set[tuple[str, EventId]]] = defaultdict(set)
+    reports = [(line, event) for line in lines if (event := line.failure)]
+    for line, event in sorted(reports, key=lambda report: (not report[1]["output"], not report[1]["reason"])):
+        text = f"{event['resource']} FAILED on {event['node']}: {event['action']} returned {event['result']}"
+        source, period = (line.node, event.id), int(line.when // _SAME)
+        if all(sources[text, period + offset] <= {source} for offset in (-1, 0, 1)):
+            sources[text, period].add(source)
+            reason = summarize(event["reason"], event["output"])
+            fields = {name: event[name] for name in EventId.OPERATION_FAILED.field_names if event[name]}
+            yield Event(EventId.OPERATION_FAILED, fields, f"{text} ({reason})" if reason else text, line.when, True)
+
+
+def _describe(line: LogLine, names: Names) -> Iterator[Event]:
+    """Yield the entries of the history that follow from a line's event, except failed operations."""
+    event = line.event
+    if event is None or (event.kind == "fencing" and event["action"] == "on"):
+        return
+    node = event["node"]
+    match event.id:
+        case EventId.MEMBERSHIP_FORMED:
+            # A starting node first forms a membership of its own.
+            if names.of_ids(event["joined"]) == (line.node,):
+                yield EventId.NODE_STARTED.create(f"{line.node} started", node=line.node)
+            yield from (EventId.NODE_LEFT.create(f"{name} left", node=name) for name in names.of_ids(event["left"]))
+        case EventId.QUORUM_LOST:
+            yield replace(event, text="no quorum: resources stop", bad=True)
+        case EventId.QUORUM_GAINED:
+            yield replace(event, text="quorum gained")
+        case EventId.FENCING_SUCCEEDED:
+            yield replace(event, text=f"{node} was fenced by {event['executor'] or line.node}", bad=True)
+        case EventId.FENCING_CONFIRMED:
+            yield replace(event, text=f"{node} was manually confirmed to be down", bad=True)
+        case EventId.FENCING_FAILED:
+            yield replace(event, text=f"{node} could not be fenced: {event['reason'] or 'no reason given'}", bad=True)
+        case EventId.OPERATION_RESULT if event["outcome"] == "ok":
+            if event["action"] in _DONE and event["resource"] not in names.devices:
+                yield replace(event, text=f"{event['resource']} {_DONE[event['action']]} on {node}")

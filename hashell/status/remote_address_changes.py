@@ -1,0 +1,50 @@
+"""Detection of changes to the address of a remote node that has active resources.
+
+If a hashell node holds the connection, the resources are stopped first. Pacemaker connects to the new address
+immediately, so they keep running unmonitored on the old host and are started a second time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
+from hashell.model.operation.history import was_active
+from hashell.model.text.xml_format import xpath_literal
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+
+def find_readdressed_remotes(before: _Element, after: _Element) -> Iterator[tuple[RemoteNode, str]]:
+    """Yield each remote node with active resources whose address or port changes, and the node connected to it.
+
+    The remote nodes are taken from `before`, which must include the status section.
+    """
+    then = {node.name: node for node in _list_remote_nodes(after)}
+    for node in _list_remote_nodes(before):
+        new = then.get(node.name)
+        if new is None or (new.address, new.port) == (node.address, node.port):
+            continue
+        state = before.find(f"status/node_state[@uname={xpath_literal(node.name)}]")
+        if state is None or not any(map(was_active, state.iterfind("lrm/lrm_resources/lrm_resource"))):
+            continue
+        path = f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(node.name)}]"
+        for found in filter(was_active, before.iterfind(path)):
+            yield node, next(found.iterancestors("node_state")).get("uname", "")
+
+
+def _list_remote_nodes(cib: _Element) -> list[RemoteNode]:
+    configuration = cib.find("configuration")
+    found = remote_nodes(configuration) if configuration is not None else ()
+    return [node for node in found if node.kind is NodeKind.REMOTE]
+
+
+def warning(node: RemoteNode, host: str) -> tuple[str, str]:
+    """Return the message and remedy for readdressing a remote node connected to the Pacemaker node `host`."""
+    return (
+        f"the resources on {node.name} would keep running at {node.address} and be started a second time: {host} is "
+        "connected to it and runs Pacemaker, which does not stop them first",
+        f"before the change: `node standby {node.name}`; after it: `node online {node.name}`",
+    )

@@ -1,0 +1,157 @@
+"""Resource moves that remove their location constraint once it is no longer needed.
+
+That depends on the cluster's state and its next transition. The shell and the monitor share these steps, but each does
+its own waiting between them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.client.diagnostics import Note, Warned, failed
+from hashell.client.fence_coverage import fencing_gap_warnings_for_edit
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit import placement
+from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.status.board.build import read_board
+from hashell.status.simulation.plans import plan_of
+
+if TYPE_CHECKING:
+    from hashell.client.cluster import Cluster
+
+Element = etree._Element
+# Timeout for a move, in seconds.
+SECONDS = 300.0
+
+
+class Move:
+    """A resource move in a running cluster: call `begin`, wait until the cluster is idle, then call `end`.
+
+    `edit` creates the constraints. `node` is the target, or "" for any node not in `away_from`. If a step raises
+    HashellError, the caller must call `take_back`. To stop waiting early, call `leave`.
+    """
+
+    def __init__(
+        self, cluster: Cluster, name: str, edit: Callable[[Cib], object], node: str = "", away_from: Sequence[str] = ()
+    ) -> None:
+        self._cluster, self._name, self._edit = cluster, name, edit
+        self._node, self._away_from = node, list(away_from)
+        self._origin: Cib | None = None
+        self._begun = False
+        self._is_led = False  # whether it has a promoted instance; if so, that role is moved
+        self.holds = False  #: whether `end` left a constraint, as the resource would move again without it
+
+    @property
+    def goal(self) -> str:
+        return f"to {self._node}" if self._node else f"away from {' '.join(self._away_from)}"
+
+    @property
+    def _before(self) -> dict[str, Element]:
+        """The move and ban constraints that existed before this move."""
+        return _constraints(self._origin) if self._origin is not None else {}
+
+    async def begin(self) -> None:
+        self._origin = Cib(await self._cluster.cib())
+        self._is_led = bool((await read_board(self._cluster)).primaries(self._name))
+        self._begun = True
+        await self._cluster.change(self._edit)
+
+    async def take_back(self) -> None:
+        """Restore the previous constraints, even after an interrupted `begin`, unless `holds` is set."""
+        if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
+            await self._cluster.change(self._restore_constraints)
+
+    async def leave(self) -> list[Diagnostic]:
+        """Let the cluster finish the move without waiting, and return messages for the user.
+
+        The constraint stays for now: without it, a resource already stopped for the move would restart on its old node
+        after a needless outage.
+        """
+        try:
+            if not self._begun or not self._changed_constraints(Cib(await self._cluster.newest())):
+                return []
+            return await self.end(settled=False)
+        except HashellError as error:
+            return [Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics]
+
+    def _restore_constraints(self, cib: Cib) -> bool:
+        """Restore the previous constraints in `cib` and return whether that changed it."""
+        made = self._changed_constraints(cib)
+        placement.remove_constraints(cib, made)
+        missing = self._before.keys() - _constraints(cib).keys()
+        cib.section("constraints").extend(deepcopy(e) for name, e in self._before.items() if name in missing)
+        return bool(made or missing)
+
+    async def end(self, settled: bool) -> list[Diagnostic]:
+        """Remove the constraints unless the resource would then move again, and return messages for the user.
+
+        `settled` is whether the cluster became idle. Raises HashellError if the resource has not reached its target.
+        """
+        board = await read_board(self._cluster)
+        nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
+        if not self._is_there(nodes) and not settled:
+            self.holds = True
+            made = self._changed_constraints(Cib(await self._cluster.cib()))
+            raise failed(
+                f"{self._name} is still moving {self.goal}, so {_describe_remaining(made)}",
+                f"run `resource clear {self._name}` when the move has finished",
+                reason="timed-out",
+            )
+        if not self._is_there(nodes):
+            place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
+            goal = "there" if self._node else "elsewhere"
+            raise failed(
+                f"{self._name} did not move {goal}: it is {place}; the constraint is removed",
+                f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
+                reason="resource-not-moved",
+            )
+        arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
+        cib = Cib(await self._cluster.cib())
+        made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
+        placement.remove_constraints(without, made)
+        if plan_of(without.root) != plan_of(cib.root):
+            stays = Warned(
+                message=f"without its constraint {self._name} would move again, so {_describe_remaining(made)}",
+                hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps resources in place",
+            )
+            self.holds = True
+            return [
+                arrived,
+                stays,
+                *fencing_gap_warnings_for_edit(without if self._origin is None else self._origin, cib),
+            ]
+        await self._cluster.change(lambda cib: placement.remove_constraints(cib, made))
+        return [arrived, Note(message=_describe_removed(made))]
+
+    def _is_there(self, nodes: list[str]) -> bool:
+        return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
+
+    def _changed_constraints(self, cib: Cib) -> list[str]:
+        """Return the ids of the move and ban constraints added or changed since `begin`."""
+        before = self._before
+        return [
+            name
+            for name, now in _constraints(cib).items()
+            if name not in before or not are_elements_equal(now, before[name])
+        ]
+
+
+def _describe_remaining(made: Sequence[str]) -> str:
+    return f"{made[0]} stays" if len(made) == 1 else f"{' and '.join(made)} stay"
+
+
+def _describe_removed(made: Sequence[str]) -> str:
+    if len(made) == 1:
+        return f"removed the temporary constraint {made[0]}"
+    return f"removed the temporary constraints {' and '.join(made)}"
+
+
+def _constraints(cib: Cib) -> dict[str, Element]:
+    """Return the constraints created by `resource move` and `resource ban`, by id."""
+    found = {e.get("id", ""): e for e in cib.root.iterfind("configuration/constraints/rsc_location")}
+    return {name: element for name, element in found.items() if name.startswith(("cli-prefer-", "cli-ban-"))}

@@ -1,0 +1,75 @@
+"""Descriptions of the colocations that tie a resource to another or keep them apart."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from hashell.stack.pengine.kinds import Role
+from hashell.stack.pengine.ledger import Kind
+from hashell.status.why.answer import Cause
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.ledger import Entry
+    from hashell.stack.pengine.state import Colocation, Node, Resource
+    from hashell.status.why.scheduled_cib import Case
+
+#: The roles that a colocation may demand of the other resource.
+_ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
+
+
+class ColocationPartner:
+    """The other resource in a colocation. `words` describes the constraint, and `place` names that resource's nodes."""
+
+    def __init__(self, case: Case, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation) -> None:
+        group = rsc.parent if entry.id == "#group-members" else None
+        self.other, self.role = other, coloc.primary_role if coloc.primary_role in _ROLES else Role.UNKNOWN
+        self.id = group.id if group is not None else ("" if entry.id.startswith("#") else entry.id)
+        self.lift = constraint_remedy(case, self.id, rsc) if self.id and group is None else ""
+        self.wanted = coloc.score >= 0
+        self.place = assigned_node_names(other, self.role)
+        verb = "must run" if self.wanted else "must not run"
+        verb += f" where {other.id} is {_ROLES[self.role]}" if self.role else f" with {other.id}"
+        self.words = f"as a member of {self.id} it {verb}" if group is not None else f"it {verb}"
+        if self.wanted and coloc.node_attribute != "#uname":
+            self.words += f" (where {coloc.node_attribute} is the same)"
+
+    def cause(self, node: Node, **more: Any) -> Cause:
+        text = f"{self.words}, which is on {self.place}" if self.place else self.words
+        return Cause(kind=Kind.COLOCATION, id=self.id, node=node.name, text=text, **more)
+
+
+def find_colocation_partner(case: Case, rsc: Resource, entry: Entry) -> ColocationPartner | None:
+    """Return the colocation partner that a ledger entry refers to, or None."""
+    coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
+    return (
+        ColocationPartner(case, rsc, entry, entry.other, coloc)
+        if entry.other is not None and coloc is not None
+        else None
+    )
+
+
+def constraint_remedy(case: Case, id: str, rsc: Resource) -> str:
+    if id.startswith(("cli-ban-", "cli-prefer-")):
+        element = case.elements.get(id)
+        named = element.get("rsc") if element is not None else None
+        return f"resource clear {named or rsc.top(include_bundle=True).id}"
+    return f"configure delete {id}"
+
+
+def assigned_node_names(rsc: Resource, role: int = Role.UNKNOWN) -> str:
+    """Return the comma-separated nodes that the resource is assigned to in `role` (UNKNOWN for any)."""
+    names = [
+        leaf.assigned_node.node.name
+        for leaf in rsc.leaves()
+        if leaf.assigned_node is not None and role in (Role.UNKNOWN, leaf.next_role)
+    ]
+    return ", ".join(dict.fromkeys(names))
+
+
+def is_on(leaf: Resource, node: Node, role: int) -> bool:
+    """Return whether a resource is assigned to the node, or to a guest on it, in `role` (UNKNOWN for any)."""
+    if leaf.assigned_node is None or role not in (Role.UNKNOWN, leaf.next_role):
+        return False
+    place = leaf.assigned_node.node
+    launcher = place.remote.launcher if place.is_guest() and place.remote is not None else None
+    return place is node or (launcher is not None and is_on(launcher, node, Role.UNKNOWN))

@@ -1,0 +1,147 @@
+"""Explanations of fencing events: the requester, the trigger, the recovery of resources and the duration."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.model.values.dates import format_local_time
+from hashell.model.values.ids import base_name
+from hashell.status.history.losses import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
+from hashell.status.history.names import Names
+from hashell.status.history.records import read_input
+from hashell.status.simulation.effects import format_name_list
+from hashell.status.simulation.plans import plan_of
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.client.fencing import FencingEvent
+    from hashell.status.history.records import Records
+
+# The search window around a fencing event in seconds, and the maximum number of scheduler inputs read.
+_AROUND = 600.0
+_DECISIONS = 3
+# Maximum seconds by which a log line may lag the fencing history's timestamp.
+_LATER = 2.0
+# Seconds after rejoining during which a node may still be fenced for its earlier loss.
+_JOINING = 10.0
+
+
+def headline(event: FencingEvent) -> str:
+    """Summarize a fencing event, as in `node3 was fenced on 2026-12-24 05:00:00 by node1`."""
+    what = {"success": event.done, "failed": "could not be fenced"}.get(event.state, "is being fenced")
+    when = f" on {format_local_time(event.when)}" if event.when else ""
+    return f"{event.target} {what}{when}" + (f" by {event.delegate}" if event.delegate and not event.by_hand else "")
+
+
+def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
+    """Describe a fencing event in sentences. Without history `records`, only the requester is given."""
+    return describe_fencing_and_loss(event, records)[0]
+
+
+def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
+    """Describe a fencing event, and return whether a node loss may be related.
+
+    A node that was stopped or never joined can be fenced without having been lost.
+    """
+    said, may_be_lost = [_describe_requester(event)], True
+    if records is None:
+        return said, may_be_lost
+    moment = event.when or float("inf")
+    near = replace(records, start=event.when - _AROUND if event.when else 0.0, end=moment + _AROUND)
+    decided = _decision(near, event.target, moment)
+    lines, is_done = near.lines(), event.state == "success"
+    if decided is not None:
+        cib, when, reason, gone, promoted = decided
+        # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
+        if event.by_cluster and not (is_done and event.reason):
+            said.append(f"the scheduler's reason: {reason}")
+        before = (loss for loss in find_losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
+        loss = next((loss for loss in before if event.target in loss.nodes), None)
+        if loss is not None and _had_rejoined(loss, event.target, moment - _LATER, when):
+            loss = None  # an earlier, unrelated loss
+        may_be_lost = loss is not None
+        up = loss.taken_over() if loss is not None else []
+        away = {
+            step.about: f"{step.about} on {step.who} after {loss.downtime(step.about):.1f} s" for step in up if loss
+        }
+        led = (
+            "was then scheduled for promotion on {}"
+            if is_done
+            else "had to wait for fencing before its promotion on {}"
+        )
+        said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
+        said += _services(gone, away, is_done)
+    seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
+    if seconds is not None and is_done and not event.by_hand:
+        said.append(f"fencing took {seconds:.1f} s")
+    return said, may_be_lost
+
+
+def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
+    """Return whether a loss was over by `before`: the node rejoined after being fenced, or well before `decided`."""
+    own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
+    was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
+    return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
+
+
+def _describe_requester(event: FencingEvent) -> str:
+    tool = event.client.partition(".")[0]
+    if event.by_hand:
+        return f"a user on {event.origin} confirmed this; no fence device was used"
+    if event.by_cluster:
+        return f"requested by the cluster, whose DC was {event.origin}"
+    return f"requested by a user on {event.origin}" + (f", with {tool}" if tool else "")
+
+
+def _decision(
+    records: Records, node: str, moment: float
+) -> tuple[_Element, float, str, dict[str, str], dict[str, str]] | None:
+    """Find the scheduler input that required the node's fencing, or return None.
+
+    The result has the CIB, its time, the fencing reason, the new node of each resource ("" for none), and the new node
+    of each promoted role.
+    """
+    inputs = [each for each in records.inputs() if each.when <= moment + 1]
+    for each in reversed(inputs[-_DECISIONS:]):
+        try:
+            cib = read_input(each.path)
+            plan = plan_of(cib, None)
+        except HashellError:
+            continue
+        if reason := plan.condemned.get(node):
+            devices = Names.of(cib).devices
+            gone = [change for change in plan.changes if change.origin == node and change.id not in devices]
+            led = {base_name(change.id) for change in gone if change.details.startswith("Promoted")}
+            promoted = {
+                base_name(change.id): change.target
+                for change in plan.changes
+                if change.kind == "Promote" and base_name(change.id) in led
+            }
+            # Omit clone instances that just stop, because the others keep running.
+            gone = [change for change in gone if change.target or ":" not in change.id]
+            return cib, each.when, reason, {base_name(change.id): change.target for change in gone}, promoted
+    return None
+
+
+def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
+    """Describe where the node's resources went, with their downtime if the logs show it.
+
+    `is_done` is whether fencing succeeded. Only the logs show whether the following starts did.
+    """
+    if away:
+        yield f"resources recovered: {format_name_list(list(away.values()))}"
+    for target in dict.fromkeys(gone.values()):
+        names = [name for name, place in gone.items() if place == target and name not in away]
+        if names and target:
+            sent = (
+                f"the cluster assigned {format_name_list(names)}"
+                if is_done
+                else f"{format_name_list(names)} had to wait for fencing before moving"
+            )
+            yield f"{sent} to {target}"
+        elif names:
+            yield f"{format_name_list(names)} ran there, and no other node could take over"

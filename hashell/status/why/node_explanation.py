@@ -1,0 +1,106 @@
+"""Explanations of a node's state: its last fencing, and anything that prevents it from running resources."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import replace
+from hashell.model.cib.node_kinds import remote_nodes
+from hashell.status.board.build import build_board, find_connection_attempt
+from hashell.status.board.recent_fencing import find_causes
+from hashell.status.nodehealth import describe_health, is_banned_by_health
+from hashell.status.why.answer import Answer, Cause, Explanation
+from hashell.status.why.explain import ResolvingCase, explain_resource
+from hashell.status.why.fencing import describe_fencing_and_loss, headline
+from hashell.status.why.incidents import explain_fencing
+from hashell.status.why.nodes import node_causes
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.client.fencing import FencingEvent
+    from hashell.model.values.dates import DateTime
+    from hashell.stack.pengine.state import Node
+    from hashell.status.history.records import Records
+
+
+def is_node(cib: _Element, name: str) -> bool:
+    """Return whether `name` refers to a node, and to no resource other than that node's remote connection."""
+    remote = next((node for node in remote_nodes(_configuration(cib)) if node.name == name), None)
+    if remote is not None:
+        return True
+    nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node")]
+    return name in nodes and not any(name == each.get("id") for each in cib.iterfind("configuration/resources//*"))
+
+
+def _configuration(cib: _Element) -> _Element:
+    found = cib.find("configuration")
+    return cib if found is None else found
+
+
+def explain_node(
+    cib: _Element,
+    name: str,
+    fencing: Sequence[FencingEvent] = (),
+    now: DateTime | None = None,
+    records: Records | None = None,
+) -> Explanation:
+    """Explain a node's state using the `fencing` history and `records`. `now` is as in `explain_resource`."""
+    case = ResolvingCase(cib, now)
+    node = case.node(name)
+    last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
+    if last is not None and last.state == "success" and node.unclean:
+        last = None  # it belongs to an earlier loss, and would wrongly suggest that the node is off
+    answers = []
+    if last is not None and (failures := find_causes(cib, last, fencing)):
+        answers += explain_fencing(failures, last, build_board(cib))
+    if last is not None:
+        answers.append(_fencing_answer(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
+    host, since = find_connection_attempt(case.ws, node)
+    if host:
+        seconds = f" for {int(case.ws.now.epoch()) - since} s" if since else ""
+        text = f"{name} is offline: {host} has been trying to connect to it{seconds}"
+        return Explanation(resource="", node=name, answers=(*answers, Answer(question="state", text=text)))
+    causes = node_causes(case, node)
+    if not causes and is_banned_by_health(case.ws, node):
+        shown, remedy = describe_health(case.ws, node)
+        causes = [Cause(kind="health", node=name, text=f"{name} is not healthy: {shown}", remedy=remedy)]
+    if causes:
+        here = _services(case, node) if node.online and not node.unclean else []
+        said = f"{name} does not accept resources" + (f", and still has {', '.join(here)}" if here else "")
+        answers.append(Answer(question="state", text=said, causes=tuple(causes)))
+    elif node.remote is not None and not node.remote.active_nodes:
+        answers.append(Answer(question="state", text=f"{name} is not connected yet"))
+    else:
+        here = _services(case, node)
+        answers.append(Answer(question="state", text=f"{name} is online and runs {', '.join(here) or 'nothing'}"))
+    connection = next((each for each in remote_nodes(_configuration(cib)) if each.resource == name), None)
+    if connection is not None:  # a remote node and its connection resource share a name
+        about = explain_resource(cib, name, now=now).answers
+        answers += [replace(answer, text=f"the connection {answer.text}") for answer in about]
+    return Explanation(resource=name if connection is not None else "", node=name, answers=tuple(answers))
+
+
+def explain_voter(name: str, *, here: bool) -> Explanation:
+    """Explain the state of a voter, which is not in the CIB. `here` is whether it is a current member."""
+    text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
+    missed = Cause(kind="offline", node=name, text="its vote is missing", remedy=f"cluster start {name}")
+    answer = Answer(question="state", text=text, causes=() if here else (missed,))
+    return Explanation(resource="", node=name, answers=(answer,))
+
+
+def _services(case: ResolvingCase, node: Node) -> list[str]:
+    """Return the names of the primitives active on a node."""
+    leaves = [leaf for top in case.ws.resources for leaf in top.leaves()]
+    return [leaf.display_id() for leaf in leaves if node in leaf.active_nodes]
+
+
+def _fencing_answer(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
+    """Explain a fencing event, pointing to `history failover` for a cluster node that may have been lost."""
+    said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
+    story, may_be_lost = describe_fencing_and_loss(event, records)
+    if may_be_lost and not remote:
+        said += f"; `history failover {event.target}` shows which resources were down and for how long"
+    causes = tuple(Cause(kind="fencing", text=text) for text in story)
+    return Answer(question="fencing", text=said, causes=causes)

@@ -1,0 +1,181 @@
+"""Explanations of why a resource is on a node, is not, or moves: bans first, then the deciding scores."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.model.values.scores import score_text
+from hashell.stack.pengine.kinds import INF
+from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.nodes import is_node_available
+from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause
+from hashell.status.why.bans import ban_causes, contributions
+from hashell.status.why.colocated_placement import colocation_causes
+from hashell.status.why.failures import name_of
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Node, Resource
+    from hashell.status.why.scheduled_cib import Case
+
+
+def score_on(rsc: Resource, node: Node) -> int:
+    entry = rsc.allowed_nodes.get(node.id)
+    return entry.score if entry is not None else -INF
+
+
+def candidates(case: Case, rsc: Resource) -> list[Node]:
+    """Return the nodes that could run the resource, highest score first."""
+    usable = [node for node in case.ws.nodes if is_node_available(node) and score_on(rsc, node) >= 0]
+    return sorted(usable, key=lambda node: -score_on(rsc, node))
+
+
+def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
+    """Return the reasons why the scheduler chose this node for the resource."""
+    container = node.remote.launcher if node.is_guest() and node.remote is not None else None
+    if container is not None and rsc.is_bundled():
+        host = container.assigned_node.node if container.assigned_node is not None else None
+        deeper = here_causes(case, container, host, depth + 1) if host is not None else []
+        where = f", which is on {host.name}" if host is not None else ""
+        text = f"it runs in its container {container.id}{where}"
+        return [Cause(kind="container", node=node.name, text=text, because=tuple(deeper[:1]))]
+    others = [other for other in candidates(case, rsc) if other is not node]
+    if not others:
+        followed = colocation_causes(case, rsc, node, lambda other: here_causes(case, other, node, depth + 1), depth)
+        return followed or _negative_alternative_causes(case, rsc, node) or _only_node(case, rsc, node)
+    own, best = score_on(rsc, node), others[0]
+    rival = score_on(rsc, best)
+    if own > rival:
+        found = [cause for cause in contributions(case, rsc, node) if (cause.value or 0) > 0]
+        against = [cause for cause in contributions(case, rsc, best) if (cause.value or 0) < 0]
+        text = f"{node.name} has the highest score, {score_text(own)}; {best.name} has {score_text(rival)}"
+        return [Cause(kind="score", node=node.name, value=own, text=text, because=tuple(found[:3] + against[:2]))]
+    if own < rival:
+        return [
+            Cause(
+                kind="score",
+                node=node.name,
+                value=own,
+                remedy=f"resource move {name_of(rsc.top())} {best.name}",
+                text=f"{best.name} has a higher score ({score_text(rival)} against {score_text(own)}), but other "
+                "instances go there",
+            )
+        ]
+    return [Cause(kind="tie", node=node.name, text=_tie(case, rsc, node, best, own))]
+
+
+def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
+    equal = f"{node.name} and {best.name} have the same score ({score_text(score)})"
+    if node in rsc.active_nodes:
+        return f"{equal}, and it already runs on {node.name}"
+    if case.ws.placement_strategy == "balanced" and rsc.utilization:
+        return f"{equal}, but {node.name} has more capacity left"
+    return f"{equal}, but {node.name} had fewer resources or comes first by name"
+
+
+def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+    """Return a cause if the best alternative node is excluded only by a finite negative score."""
+    open_to = [n for n in case.ws.nodes if n is not node and is_node_available(n) and -INF < score_on(rsc, n) < 0]
+    best = max(open_to, key=lambda other: score_on(rsc, other), default=None)
+    if best is None:
+        return []
+    own, rival = score_on(rsc, node), score_text(score_on(rsc, best))
+    text = (
+        f"{node.name} has the highest score, {score_text(own)}; {best.name} has {rival}, and a negative score "
+        "excludes a node"
+    )
+    against = tuple(negative_contributions(case, rsc, best)[:2])
+    return [Cause(kind="score", node=node.name, value=own, text=text, because=against)]
+
+
+def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+    """Explain that no other node is allowed, giving the decisive ban for each."""
+    others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
+    if not others:
+        return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node")]
+    each = [sorted(ban_causes(case, rsc, other), key=_is_due_to_dependent)[:1] for other in others]
+    if not all(each):
+        return []
+    alike: dict[tuple[str, str, str], Cause] = {}
+    for [cause] in each:
+        alike.setdefault((cause.kind, cause.id, cause.text), cause)
+    found = list(alike.values())
+    if any(_is_due_to_dependent(cause) and is_soft_cause(cause) for cause in found):
+        return found
+    both = " and its colocated resources" if any(map(_is_due_to_dependent, found)) else ""
+    text = f"{node.name} is the only node that can run it{both} now"
+    return [Cause(kind="only-node", node=node.name, text=text, because=tuple(found))]
+
+
+def _is_due_to_dependent(cause: Cause) -> bool:
+    return cause.kind in (Kind.DEPENDENT, AVOIDED)
+
+
+def negative_contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+    """Return the negative contributions to the resource's score on the node."""
+    return [cause for cause in contributions(case, rsc, node) if (cause.value or 0) < 0]
+
+
+def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+    """Return the reasons why a resource that is not stopped is not placed on this node."""
+    found = ban_causes(case, rsc, node)
+    if found:
+        return found
+    own = score_on(rsc, node)
+    if own < 0:
+        return negative_contributions(case, rsc, node) or [
+            Cause(kind="score", node=node.name, value=own, text=f"its score there is {score_text(own)}")
+        ]
+    chosen = rsc.assigned_node.node if rsc.assigned_node is not None else None
+    if chosen is None:
+        return []
+    better = score_on(rsc, chosen)
+    if better <= own:
+        if better == own:
+            return [
+                Cause(
+                    kind="tie",
+                    node=node.name,
+                    text=_tie(case, rsc, chosen, node, own),
+                    remedy=f"resource move {name_of(rsc.top())} {node.name}",
+                )
+            ]
+        return here_causes(case, rsc, chosen)
+    gains = contributions(case, rsc, chosen)
+    sticky = next((cause for cause in gains if cause.kind == Kind.STICKINESS), None)
+    remedy = f"resource move {name_of(rsc.top())} {node.name}"
+    if sticky is not None and own > better - (sticky.value or 0):
+        wish = contributions(case, rsc, node)
+        return [
+            Cause(
+                kind=Kind.STICKINESS,
+                id=sticky.id,
+                node=chosen.name,
+                value=sticky.value,
+                remedy=remedy,
+                text=f"it stays on {chosen.name}, where it runs: resource-stickiness makes its score "
+                f"{score_text(better)} there and only {score_text(own)} on {node.name}",
+                because=tuple(wish[:2]),
+            )
+        ]
+    positive = [cause for cause in gains if (cause.value or 0) > 0]
+    negative = negative_contributions(case, rsc, node)
+    text = f"{chosen.name} has the higher score: {score_text(better)}, {node.name} has {score_text(own)}"
+    return [
+        Cause(
+            kind="score",
+            id="",
+            node=node.name,
+            value=own,
+            text=text,
+            remedy=remedy,
+            because=tuple(positive[:3] + negative[:2]),
+        )
+    ]
+
+
+def leave_causes(case: Case, rsc: Resource, old: Node, new: Node) -> list[Cause]:
+    """Return the reasons why the resource moves from node `old` to `new`."""
+    found = ban_causes(case, rsc, old)
+    if found:
+        return found
+    return not_there_causes(case, rsc, old) or here_causes(case, rsc, new)

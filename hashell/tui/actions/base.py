@@ -1,0 +1,119 @@
+"""State shared by the monitor's key handlers: the clusters, the widgets and the cursor position."""
+
+from __future__ import annotations
+
+from rich.style import Style
+from textual.css.query import NoMatches
+from textual.notifications import SeverityLevel
+from textual.widgets import TabbedContent
+from textual.worker import WorkerFailed
+
+from hashell.status.board.views import NodeView, ResourceView
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.keys import key_for, replace_commands_with_keys
+from hashell.tui.sources.feed import Feed
+from hashell.tui.typeahead import TypeAhead
+from hashell.tui.widgets.grid import Grid, Row
+
+
+class MonitorBase(TypeAhead):
+    """Base class of the monitor, with its state and cursor queries. Subclasses add key actions and drawing."""
+
+    views: list[ClusterView]
+    feeds: list[Feed]
+    current: int = 0
+    read_only: bool = False
+    restricted: bool = False  #: only the commands of `allowlist`; no configuration editing, and no files
+    busy: str = ""  # description of the work in progress, for the header
+    styles_by_word: dict[str, Style]
+
+    @property
+    def view(self) -> ClusterView:
+        return self.views[self.current]
+
+    @property
+    def can_change(self) -> bool:
+        """Whether changes are allowed: the view is writable and shows the cluster's current state."""
+        return not self.read_only and self.view.watched.operator is not None and self.view.is_present
+
+    @property
+    def can_configure(self) -> bool:
+        """Whether the configuration may be edited, which includes running any program on the nodes."""
+        return self.can_change and not self.restricted
+
+    def format_command(self, command: str) -> str:
+        """Format a suggested hashell command: as the equivalent key if changes are allowed, otherwise quoted."""
+        return key_for(command, is_listed=self.tab == "problems") if self.can_change else f"`{command}`"
+
+    def _handle_exception(self, error: Exception) -> None:
+        """Ignore a worker's failed widget lookup on a closing screen: Textual removes widgets before workers."""
+        missed = error.error if isinstance(error, WorkerFailed) and isinstance(error.error, NoMatches) else None
+        if missed is None or not any(one.error is missed and not one.node.is_running for one in self.workers):
+            super()._handle_exception(error)
+
+    def draw(self) -> None:
+        raise NotImplementedError
+
+    def draw_header(self) -> None:
+        raise NotImplementedError
+
+    def board_grid(self, index: int | None = None) -> Grid:
+        return self.query_one(f"#board-{self.current if index is None else index}", Grid)
+
+    @property
+    def tab(self) -> str:
+        return str(self.query_one(TabbedContent).active)
+
+    def grid(self) -> Grid:
+        """Return the table of the active tab."""
+        return self.board_grid() if self.tab == "board" else self.query_one(f"#{self.tab}-grid", Grid)
+
+    def under_cursor(self) -> Row | None:
+        return self.grid().row
+
+    def selected_resource(self) -> ResourceView | None:
+        """Return the resource under the cursor, if any."""
+        row = self.under_cursor()
+        if row is None or row.kind not in ("resource", "failure"):
+            return None
+        views = self.view.shown.board.resources
+        exact = next((r for r in views if self.tab == "board" and r.key == row.key), None)
+        base = row.subject.partition(":")[0]
+        return exact or next((r for r in views if r.id.partition(":")[0] == base), None)
+
+    def selected_node(self) -> NodeView | None:
+        """Return the node of the cursor's row or column, if any."""
+        row = self.under_cursor()
+        name = ""
+        if self.tab == "board":
+            name = self.grid().column_name
+        elif row is not None:
+            name = row.node or (row.subject if row.kind == "node" else "")
+        return next((n for n in self.view.shown.board.nodes if n.name == name), None)
+
+    def top_of(self, view: ResourceView) -> ResourceView:
+        """Return the movable unit of a resource: its top-level group, clone or bundle, or the resource itself."""
+        views = self.view.shown.board.resources
+        if view.depth == 0 or view not in views:
+            return view
+        index = views.index(view)
+        return next((r for r in reversed(views[:index]) if r.depth == 0), view)
+
+    def notify(
+        self,
+        message: str,
+        *,
+        title: str = "",
+        severity: SeverityLevel = "information",
+        timeout: float | None = None,
+        markup: bool = True,
+    ) -> None:
+        """Show a notification, replacing suggested commands with their keys if changes are allowed.
+
+        Markup is always disabled, because agent output and names may contain brackets.
+        """
+        said = replace_commands_with_keys(message) if self.can_change else message
+        super().notify(said, title=title, severity=severity, timeout=timeout, markup=False)
+
+    def warn(self, text: str) -> None:
+        self.notify(text, severity="warning")

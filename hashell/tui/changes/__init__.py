@@ -1,0 +1,1 @@
+"""Cluster changes requested from the monitor: their definition, preview and execution."""

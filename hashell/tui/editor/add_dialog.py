@@ -1,0 +1,75 @@
+"""The Add dialog, which searches wizards, agents and all other types of configuration object."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from textual.worker import get_current_worker
+
+from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.draft.draft import Draft
+from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue, search_catalogue
+from hashell.grammar.configuration import Configuration
+from hashell.tui.screens.pick_list import Item, PickList
+
+
+class InstalledAgents(Protocol):
+    """A source of the agents installed on the cluster's nodes."""
+
+    def names(self) -> list[str]:
+        """Return the agents' full names. May block while the nodes are queried."""
+
+    def are_all(self) -> bool:
+        """Return whether the names come from a running cluster, and are therefore complete."""
+
+
+def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
+    """Return a draft's agent directory, the local agent names, and whether only installed agents can be used."""
+    return draft.agents, draft.agents.names_here(), draft.agents.are_all()
+
+
+class AddBox(PickList):
+    """The Add dialog. Its result is the argument for `new_form`, or None.
+
+    The local agents (`here`) are listed immediately, and those of other nodes as they arrive. `only` flags agents that
+    are not installed. `kind` limits the choices to values with that prefix.
+    """
+
+    DEFAULT_CSS = """
+    AddBox > Vertical { height: 90%; }
+    AddBox OptionList { height: 1fr; max-height: 100%; }
+    """
+
+    def __init__(
+        self,
+        config: Configuration,
+        agents: InstalledAgents,
+        here: Sequence[str] = (),
+        *,
+        only: bool = False,
+        kind: str = "",
+        question: str = "What should the cluster run?",
+        hint: str = "website, postgres, floating address, power switch …",
+    ) -> None:
+        super().__init__(question, self._found, hint=hint)
+        self._config, self._agents, self._kind = config, agents, kind
+        self._things: Sequence[CatalogueEntry] = list_catalogue(config, here, only=only)
+
+    def on_mount(self) -> None:
+        super().on_mount()
+        self.run_worker(self._fetch_node_agents, thread=True, exit_on_error=False)
+
+    def _fetch_node_agents(self) -> None:
+        """Fetch the other nodes' agents in a thread, so that the user can choose without waiting for them."""
+        things = list_catalogue(self._config, self._agents.names(), only=self._agents.are_all())
+        if not get_current_worker().is_cancelled:
+            self.app.call_from_thread(self._update_choices, things)
+
+    def _update_choices(self, things: Sequence[CatalogueEntry]) -> None:
+        self._things = things
+        self.renew()
+
+    def _found(self, text: str) -> list[Item]:
+        things = [thing for thing in self._things if thing.what.startswith(self._kind)]
+        return [(thing.what, thing.name, thing.about) for thing in search_catalogue(things, text)]

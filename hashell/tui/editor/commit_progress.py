@@ -1,0 +1,52 @@
+"""Waiting for the cluster to apply a committed draft, and reporting the problems that it introduced."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from hashell.client.connect import open_cluster
+from hashell.client.pending_operations import describe_pending_operations
+from hashell.status.board.build import build_board
+from hashell.status.board.problems import problems_of
+from hashell.tui.keys import key_for
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.client.source import Source
+
+_KEYS = "(These keys work on the board: Esc Esc returns there.{})"
+_UNDO = " z there rolls the change back."
+# Timeout and polling interval for applying a change, in seconds.
+_SECONDS, _LOOK_SECONDS = 600.0, 0.5
+
+
+async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str], None]) -> list[str]:
+    """Wait until the cluster is idle, and return the problems that are new since `before`. Raises HashellError.
+
+    `tell` receives progress messages.
+    """
+    cluster = await open_cluster(source)
+    try:
+        if not cluster.live:
+            return []
+        idle = asyncio.ensure_future(cluster.wait_idle(_SECONDS))
+        try:
+            while not (await asyncio.wait({idle}, timeout=_LOOK_SECONDS))[0]:
+                tell(describe_pending_operations(await cluster.cib()))
+        finally:
+            idle.cancel()
+        late = [] if await idle else [f"the cluster is still busy after {_SECONDS:.0f} s"]
+        return late + await asyncio.to_thread(new_problems, before, await cluster.newest())
+    finally:
+        await cluster.close()
+
+
+def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:
+    """Return the problems in `after` that are not in `before`. With `stands`, mention that the change can be undone."""
+    known = {problem.what for problem in problems_of(build_board(before))}
+    new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
+    keys = _KEYS.format(_UNDO * stands)
+    return [problem.render_message(key_for) for problem in new] + [keys] * any(problem.remedy for problem in new)

@@ -1,0 +1,21 @@
+"""Construction of forms in the draft's worker thread, because it may have to run agents for their metadata."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.draft.draft import Draft
+from hashell.authoring.forms.form import Form
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.parse.parser import CrmParser
+from hashell.tui.editor.draft_worker import DraftWorker
+
+
+async def build_form(desk: DraftWorker, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
+    """Build a form from a snapshot of the draft, unaffected by later changes. Raises HashellError."""
+
+    def work(draft: Draft) -> Form:
+        return make(Configuration(draft.config.root, draft.agents, CrmParser()), draft.agents)
+
+    return await desk.do(work)

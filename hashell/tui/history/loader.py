@@ -1,0 +1,117 @@
+"""Loading of cluster history in a child process, so that slow logs or nodes never block the UI."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import os
+import signal
+from collections.abc import Callable, Sequence
+from dataclasses import asdict
+from typing import Any
+
+from hashell.client.fencing import FencingEvent
+from hashell.client.source import FileSource
+from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.status.past.entries import TimelineEntry
+from hashell.status.past.service import decode_entry
+from hashell.tui.sources.targets import MonitorTarget
+
+# Maximum length of a line from the child process, in bytes.
+_LONGEST = 1 << 27
+
+
+def history_location(watched: MonitorTarget, members: Sequence[str]) -> tuple[str, list[str]]:
+    """Return the type and location of a cluster's history, for the child process. `members` are its node names."""
+    source = watched.source
+    if isinstance(source, FileSource):
+        return "file", [str(source.path)]
+    if source is not None:
+        return "node", [source.settings.to_json()]
+    if watched.replay is not None:
+        return "folder", [watched.replay.records.source]
+    return "hosts", list(watched.hosts(members))
+
+
+class HistoryLoader:
+    """A client of the history process that collects its events. `on_told` is called when more arrive."""
+
+    def __init__(self, on_told: Callable[[], None]) -> None:
+        self._on_told = on_told
+        self._process: asyncio.subprocess.Process | None = None
+        self._answers: dict[int, asyncio.Future[list[str]]] = {}
+        self._parts: dict[str, dict[str, TimelineEntry]] = {}
+        self.until = 0.0  # time up to which logs have been read, in epoch seconds
+        self.gaps: list[str] = []
+        self.whole = False
+
+    def moments(self) -> list[TimelineEntry]:
+        return [moment for part in self._parts.values() for moment in part.values()]
+
+    async def run(self, kind: str, what: Sequence[str], start: float) -> None:
+        """Load the history since `start`, and serve queries until cancelled."""
+        self.whole = False
+        self._process = process = await asyncio.create_subprocess_exec(
+            *python_command("hashell.status.past.service"),
+            env=with_hashell_pythonpath(os.environ),
+            stdin=asyncio.subprocess.PIPE,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.DEVNULL,
+            limit=_LONGEST,
+            start_new_session=True,  # so that its ssh children can be killed with it
+        )
+        try:
+            self._write({"kind": kind, "what": what, "start": start})
+            assert process.stdout is not None
+            async for line in process.stdout:
+                self._take(json.loads(line))
+        finally:
+            await self._end(process)
+
+    async def _end(self, process: asyncio.subprocess.Process) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        for answer in self._answers.values():
+            if not answer.done():
+                answer.set_result(["the history process exited without answering"])
+        self._answers.clear()
+        self.whole = True
+        await process.wait()
+
+    def _write(self, said: dict[str, Any]) -> None:
+        assert self._process is not None and self._process.stdin is not None
+        self._process.stdin.write(json.dumps(said).encode() + b"\n")
+
+    def _take(self, told: dict[str, Any]) -> None:
+        if "number" in told:
+            if (answer := self._answers.pop(told["number"], None)) is not None and not answer.done():
+                answer.set_result(told["lines"])
+            return
+        part = self._parts.setdefault(told["part"], {})
+        if told.get("anew"):
+            part.clear()
+        part.update((moment.key, moment) for moment in map(decode_entry, told.get("moments", ())))
+        self.until = max(self.until, told.get("until", 0.0))
+        self.gaps = told.get("gaps") or self.gaps
+        self.whole = told.get("whole", False)
+        self._on_told()
+
+    # -- queries ------------------------------------------------------------------------------------------------
+
+    async def explain(self, moment: TimelineEntry, fencing: FencingEvent | None) -> list[str]:
+        """Return the lines that explain a history event."""
+        event = asdict(fencing) if fencing is not None else None
+        return await self._ask(question="explain", moment=asdict(moment), fencing=event)
+
+    async def compare(self, ends: Sequence[dict[str, object]]) -> list[str]:
+        """Return the differences between two states, each given as a time (`when`) or as CIB XML (`cib`)."""
+        return await self._ask(question="compare", ends=ends)
+
+    async def _ask(self, **question: object) -> list[str]:
+        if self._process is None or self._process.returncode is not None:
+            return ["the history is not available"]
+        number = max(self._answers, default=0) + 1
+        answer = self._answers[number] = asyncio.get_running_loop().create_future()
+        self._write({"number": number, **question})
+        return await answer

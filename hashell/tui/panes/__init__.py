@@ -1,0 +1,1 @@
+"""The parts of the monitor's main screen that show cluster state: header, tabs and detail pane."""

@@ -1,0 +1,239 @@
+"""The pane below the table, which shows details and recent events for the selected row."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Collection, Sequence
+
+from rich.text import Text
+from textual.app import ComposeResult
+from textual.containers import Horizontal
+from textual.timer import Timer
+from textual.widget import Widget
+
+from hashell.lightclass import dataclass
+from hashell.model.diagnostics import HashellError
+from hashell.model.events import Event
+from hashell.model.values.dates import format_local_time
+from hashell.status.board.snapshot import Snapshot
+from hashell.status.history.records import Records
+from hashell.status.why.details import (
+    DetailReport,
+    build_element_details,
+    build_fencing_details,
+    build_node_details,
+    build_resource_details,
+)
+from hashell.tui.rows.row_details import fencing_event_for_row
+from hashell.tui.widgets.grid import Row
+from hashell.tui.widgets.wrapped_text import render_lines
+
+# Minimum height at which the pane is shown.
+MIN_PANE_HEIGHT = 5
+# Minimum width at which events are shown next to the details.
+_WIDE = 120
+# Seconds after which details that lag behind the table are marked as outdated.
+_OUTDATED_SECONDS = 0.7
+_OLD = "(outdated; refreshing …)"
+# Seconds that the cursor must rest before details are computed, and the pause afterwards as a multiple of the CPU time
+# used.
+_CALM, _REST = 0.2, 2.0
+
+
+@dataclass(frozen=True, eq=False)
+class DetailRequest:
+    """A request for details on the selected row and node column. `names` holds the row's subject and its children."""
+
+    shot: Snapshot
+    row: Row
+    node: str = ""
+    names: Collection[str] = ()
+    tab: str = "board"
+    instead: Sequence[str] = ()  # fallback text for a row without details
+    records: Records | None = None  # saved scheduler inputs and logs
+
+    @property
+    def whole(self) -> bool:
+        """Whether the pane repeats the row's text, which may be wider than the screen."""
+        return self.tab != "board"
+
+    def is_like(self, other: DetailRequest | None) -> bool:
+        """Return whether `other` would produce the same details. Successful monitor results make no difference."""
+        return other is not None and self._depends_on() == other._depends_on()
+
+    def _depends_on(self) -> tuple[object, ...]:
+        board = self.shot.board
+        # A node's details list its resources, and where they moved after it was fenced.
+        about = [view for view in board.resources if view.id in self.names or self.row.kind == "node"]
+        return (
+            self.row,
+            self.node,
+            self.instead,
+            board.nodes,
+            board.failures,
+            board.fencing,
+            about,
+            _scheduler_fingerprint(self.shot),
+        )
+
+    @property
+    def is_of_all(self) -> bool:
+        """Whether the selection covers all nodes, so that there are no details to compute."""
+        return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
+
+    def answer(self) -> list[str]:
+        """Return the lines for the pane: the row's full text and its details. This may be slow."""
+        lines = ["  ".join(text for text, _ in self.row.cells if text)] if self.whole else []
+        try:
+            story = self._story()
+        except HashellError as error:
+            return [*lines, str(error)]
+        if story is None:
+            return lines or [*self.instead]
+        return [*lines, *([""] if lines else []), story.title, *story.text().splitlines()]
+
+    def _story(self) -> DetailReport | None:
+        row, shot = self.row, self.shot
+        if shot.cib is None:
+            return None
+        # Parsing a large log takes seconds and hundreds of megabytes each time it grows, so logs are read only on
+        # Enter.
+        decisions = self.records and self.records.without_logs()
+        if self.tab == "fencing" and (event := fencing_event_for_row(shot, row)) is not None:
+            return build_fencing_details(event, decisions)
+        if row.kind == "node" and (self.node or row.subject):
+            return build_node_details(shot, self.node or row.subject, records=decisions)
+        if row.kind == "constraint":
+            return build_element_details(shot, row.subject)
+        known = any(r.id.partition(":")[0] == row.subject.partition(":")[0] for r in shot.board.resources)
+        return (
+            build_resource_details(shot, row.subject, self.node)
+            if row.kind in ("resource", "failure") and known
+            else None
+        )
+
+
+def _scheduler_fingerprint(shot: Snapshot) -> tuple[object, ...]:
+    """Return a fingerprint of scheduler inputs missing from the board: CIB version and transient node attributes."""
+    if shot.cib is None:
+        return ()
+    pairs = shot.cib.iterfind("status/node_state/transient_attributes/instance_attributes/nvpair")
+    return shot.cib.get("admin_epoch"), shot.cib.get("epoch"), [(each.get("id"), each.get("value")) for each in pairs]
+
+
+class Lines(Widget):
+    """A text widget that truncates to its height and reports the number of omitted lines."""
+
+    def __init__(self, id: str) -> None:
+        super().__init__(id=id)
+        self._lines: Sequence[str] = ()
+        self._old = False
+
+    def tell(self, lines: Sequence[str]) -> None:
+        if lines != self._lines or self._old:
+            self._lines, self._old = lines, False
+            self.refresh()
+
+    def age(self) -> None:
+        """Mark the displayed text as possibly outdated."""
+        self._old = bool(self._lines)
+        self.refresh()
+
+    def render(self) -> Text:
+        width, room = self.content_size
+        shown = render_lines([_OLD, *self._lines] if self._old else self._lines, width)
+        return Text("\n").join(truncate_lines(shown, room))
+
+
+def truncate_lines(shown: list[Text], room: int) -> list[Text]:
+    """Truncate `shown` to `room` lines, without leaving a heading at the end."""
+    if len(shown) <= room:
+        return shown
+    kept = shown[: max(room - 1, 0)]
+    while len(kept) > 1 and (kept[-1].style or not kept[-1].plain):
+        kept.pop()
+    return [*kept, Text(f"… {len(shown) - len(kept)} more lines: Enter shows all", "dim")]
+
+
+class Beside(Horizontal):
+    """The detail pane. It waits for the cursor to rest, and computes the details of one row at a time."""
+
+    DEFAULT_CSS = """
+    Beside { display: none; height: 1fr; border-top: solid $panel; padding: 0 1; }
+    Beside Lines { width: 1fr; height: 100%; }
+    Beside #beside-events { padding: 0 0 0 2; }
+    """
+
+    def __init__(self) -> None:
+        super().__init__(id="beside")
+        self._asked: DetailRequest | None = None
+        self._new = asyncio.Event()
+        self._since: Timer | None = None  # runs while newer details are being computed
+
+    def compose(self) -> ComposeResult:
+        yield Lines("beside-story")
+        yield Lines("beside-events")
+
+    def on_mount(self) -> None:
+        self.run_worker(self._compute_details(), group="beside")
+
+    def set_available_height(self, lines: int) -> None:
+        """Show the pane if at least its minimum height is available, and hide it otherwise."""
+        self.display = lines >= MIN_PANE_HEIGHT
+        self.query_one("#beside-events").display = self.app.size.width >= _WIDE
+
+    def ask(self, question: DetailRequest | None, events: Sequence[Event]) -> None:
+        """Show the events immediately and the details once computed. `question` is None for an empty table."""
+        if not self.display:
+            return
+        if question is None:
+            self._asked = None
+            self._answered(())
+            self.query_one("#beside-events", Lines).tell(event_lines("", (), events))
+            return
+        about = question.row.subject.partition(":")[0] or question.node
+        self.query_one("#beside-events", Lines).tell(event_lines(about, question.names, events))
+        if question.is_like(self._asked):
+            return
+        self._asked = question
+        if question.is_of_all:
+            self._answered([*question.instead])
+            return
+        self._new.set()
+        if self._since is None:
+            self._since = self.set_timer(_OUTDATED_SECONDS, self.query_one("#beside-story", Lines).age)
+
+    async def _compute_details(self) -> None:
+        while True:
+            await self._new.wait()
+            self._new.clear()
+            await asyncio.sleep(_CALM)
+            question = self._asked
+            if question is None or question.is_of_all or self._new.is_set():
+                continue
+            began = time.process_time()
+            lines = await asyncio.to_thread(question.answer)
+            if question is self._asked:
+                self._answered(lines)
+            await asyncio.sleep((time.process_time() - began) * _REST)
+
+    def _answered(self, lines: Sequence[str]) -> None:
+        if self._since is not None:
+            self._since.stop()
+            self._since = None
+        for story in self.query("#beside-story").results(Lines):  # the monitor may be exiting
+            story.tell(lines)
+
+
+def event_lines(subject: str, names: Collection[str], events: Sequence[Event]) -> list[str]:
+    """Format the events of `subject` (if any) and its children, then all other events, each newest first."""
+    about = [event for event in events if subject and event.subject.partition(":")[0] in names]
+    others = [event for event in events if event not in about]
+    told = [(f"Events for {subject}", about)] if about else []
+    lines: list[str] = []
+    for title, found in (*told, ("Other events" if about else "Recent events", others)):
+        if found or not lines:
+            shown = [f"  {format_local_time(event.when)} {event.text}" for event in reversed(found)]
+            lines += [*([""] if lines else []), title, *shown]
+    return lines

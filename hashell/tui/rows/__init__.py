@@ -1,0 +1,1 @@
+"""Conversion of cluster state into the rows of the monitor's tables."""

@@ -1,0 +1,89 @@
+"""Completion of hashell commands in the monitor, identical to that at the shell prompt."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Callable
+
+from hashell.client.source import FileSource, Source
+from hashell.stack.interpreter import python_command
+from hashell.tui.changes.allowlist import allows_prefix
+
+# Timeout for a completion request, in seconds.
+_TIMEOUT = 10.0
+# The completions of this command are the shell's levels.
+LEVELS = "cd"
+# Special prefix that lists the commands of all levels.
+ALL = "*"
+
+
+class CommandCompletions:
+    """A cache of next-word completions by command prefix, filled on demand by a child process."""
+
+    def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
+        """Create the cache. `source` is None if commands cannot run; `restricted` completes only allowed commands."""
+        self._restricted = restricted
+        self._source = source
+        self._asked: set[str] = set()
+        self._known: dict[str, list[tuple[str, str]]] = {} if source is not None else {"": [], ALL: []}
+
+    def after(self, head: str) -> list[tuple[str, str]]:
+        """Return the cached (word, description) completions after `head`; empty until they have been fetched."""
+        return self._known.get(" ".join(head.split()), [])
+
+    def is_command(self, text: str) -> bool:
+        """Return whether `text` starts with a known command or level."""
+        return text.partition(" ")[0] in dict(self.after(""))
+
+    def is_level(self, command: str) -> bool:
+        """Return whether `command` is a shell level. Until the levels are loaded, any single word counts as one."""
+        levels = dict(self.after(LEVELS))
+        return " " not in command and (command in levels or not levels)
+
+    def wants(self, head: str) -> bool:
+        """Return whether the completions after `head` still need to be fetched."""
+        words = " ".join(head.split())
+        return words not in (*self._known, *self._asked) and (words in ("", ALL) or self.is_command(words))
+
+    async def ask(self, head: str, then: Callable[[], None]) -> None:
+        """Fetch and cache the completions after `head`, then call `then`."""
+        words = " ".join(head.split())
+        self._asked.add(words)
+        try:
+            async with asyncio.timeout(_TIMEOUT):
+                self._known[words] = await self._proposals(words)
+        except (OSError, TimeoutError):
+            self._asked.discard(words)  # retry on the next key press
+            return
+        then()
+
+    async def _proposals(self, words: str) -> list[tuple[str, str]]:
+        if not self._restricted or words in ("", LEVELS):
+            return await self._complete(words)
+        head = "" if words == ALL else words
+        if not allows_prefix(head):
+            return []  # completion lists directories and runs agents
+        return [(word, about) for word, about in await self._complete(words) if allows_prefix(f"{head} {word}")]
+
+    async def _complete(self, words: str) -> list[tuple[str, str]]:
+        environment = dict(os.environ)
+        if isinstance(self._source, FileSource):
+            environment["CIB_file"] = str(self._source.path)
+        elif self._source is not None and self._source.settings.embedded:
+            environment["HASHELL_TALK_TO"] = self._source.settings.name
+        process = await asyncio.create_subprocess_exec(
+            *python_command("hashell.cli"),
+            *(["_commands"] if words == ALL else ["_complete", f"hashell {words} ".replace("  ", " ")]),
+            env=environment,
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.DEVNULL,
+        )
+        try:
+            output, _ = await process.communicate()
+        except BaseException:
+            process.kill()
+            raise
+        lines = (line.partition("\t") for line in output.decode(errors="replace").splitlines())
+        return [(word, about) for word, _, about in lines]

@@ -1,0 +1,1 @@
+"""The monitor's data sources, and the feed that reads cluster snapshots from them."""

@@ -1,0 +1,50 @@
+"""Construction of the monitor from its command-line options."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+from hashell.client.source import Source
+from hashell.tui.app import Monitor
+from hashell.tui.endpoints import check_reachable
+from hashell.tui.plain.session import run_plain_monitor
+from hashell.tui.sources.targets import MonitorTarget, parse_target, target_for_directory, target_for_source
+
+
+def targets_from_options(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
+    """Return the targets named by the options, or else `source`. Raises HashellError if one cannot be opened."""
+    if options.cluster:
+        return [parse_target(word) for word in options.cluster]
+    return [target_for_directory(Path(options.inputs)) if options.inputs else target_for_source(source)]
+
+
+def _resolve_and_check_targets(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
+    """Return the targets. A single local cluster must be reachable now, through any node; others are retried later."""
+    watched = targets_from_options(options, source)
+    if len(watched) == 1 and watched[0].source is not None:
+        asyncio.run(check_reachable(watched[0]))
+    return watched
+
+
+def build(options: argparse.Namespace, source: Source) -> Monitor:
+    """Create the monitor application. Raises HashellError if its target is unavailable."""
+    begin = "configuration" if options.new is not None else ""
+    watched, restricted = _resolve_and_check_targets(options, source), options.in_browser and not options.allow_shell
+    return Monitor(watched, read_only=options.read_only, restricted=restricted, theme=options.theme, begin=begin)
+
+
+def prepare_monitor(options: argparse.Namespace, source: Source) -> Callable[[], int]:
+    """Return a function that runs the monitor and returns its exit code. Raises HashellError if it cannot connect."""
+    if not options.plain:
+        monitor = build(options, source)
+        return lambda: monitor.run() or 0
+    watched = _resolve_and_check_targets(options, source)
+
+    def plainly() -> int:
+        run_plain_monitor(watched, read_only=options.read_only)
+        return 0
+
+    return plainly

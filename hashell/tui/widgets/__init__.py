@@ -1,0 +1,1 @@
+"""General-purpose Textual widgets that do not depend on cluster state."""

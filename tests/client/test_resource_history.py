@@ -1,0 +1,49 @@
+"""What a change of the CIB has done to the histories of nodes."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+
+import pytest
+from lxml import etree
+
+from hashell.client.resource_history import check_nothing_left, find_cleaned_failures, find_histories, select_deletable
+from hashell.model.diagnostics import HashellError
+from hashell.model.text.xml_format import parse
+from tests.stack.pengine.cibs import cib, primitive, ran, state
+from tests.status.clusters import cluster
+
+RESOURCE = "/cib/status/node_state[@id='2']/lrm[@id='2']/lrm_resources/lrm_resource[@id='db']"
+
+
+@pytest.mark.parametrize(
+    ("path", "found"),
+    [
+        (RESOURCE, [("node2", "db")]),
+        (f"{RESOURCE}/lrm_rsc_op[@id='db_last_failure_0']", [("node2", "db")]),
+        (f"{RESOURCE}/lrm_rsc_op[@id='db_monitor_10000']", []),
+        ("/cib/status/node_state[@id='2']/lrm[@id='2']", []),
+    ],
+)
+def test_a_cleaned_up_failure_is_no_history_that_went_with_its_node(path: str, found: list[tuple[str, str]]) -> None:
+    notification = etree.Element("notify")
+    etree.SubElement(etree.SubElement(notification, "diff"), "change", operation="delete", path=path)
+    assert list(find_cleaned_failures(notification, cluster())) == found
+
+
+def test_nobody_forgets_what_a_node_that_is_away_may_still_run() -> None:
+    states = state(1, ran("web"), online=False) + state(2, ran("web"))
+    root = parse(cib(primitive("web"), states=states))
+    assert [place.node for place in select_deletable(find_histories(root, "web", ""), "")] == ["n2"]
+    with pytest.raises(HashellError, match="n1 is away, and web may still run there"):
+        select_deletable(find_histories(root, "web", "n1"), "n1")
+    root.find("status/node_state//lrm_rsc_op").set("operation", "stop")
+    assert [place.node for place in select_deletable(find_histories(root, "web", "n1"), "n1")] == ["n1"]
+
+
+@pytest.mark.parametrize(("rc", "left"), [("0", True), ("1", True), ("5", False), ("7", False)])
+def test_a_node_is_deleted_only_if_its_probes_have_found_nothing(rc: str, left: bool) -> None:
+    root = parse(cib(primitive("web"), states=state(1, ran("web"), online=False)))
+    root.find("status//lrm_rsc_op").attrib.update({"operation": "monitor", "rc-code": rc})
+    with pytest.raises(HashellError, match="may still run") if left else nullcontext():
+        check_nothing_left(root, "n1")

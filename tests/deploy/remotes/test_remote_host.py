@@ -1,0 +1,50 @@
+"""What a machine says of itself, and which ones cannot be a remote node."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.client.hosts import Host
+from hashell.deploy.remotes.remote_host import RemoteHost, check, parse_inspection
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+
+HOST = Host("web1", NodeSettings())
+OURS = ["name web1.example.org", "hashell-remoted /usr/local/bin/hashell-remoted", "systemd yes", "gnutls yes"]
+THEIRS = ["name web1", "pacemaker-remoted /usr/sbin/pacemaker-remoted"]
+#: 0C31 is port 3121.
+LISTENS, CONNECTED = "socket 0C31 0A", "socket 0C31 01"
+
+
+def machine(*lines: str) -> RemoteHost:
+    return parse_inspection([line.split(" ") for line in lines], "")
+
+
+def test_a_machine_is_read() -> None:
+    found = machine(*OURS, *THEIRS, "socket local_address st", LISTENS)
+    assert (found.name, found.program, found.service) == ("web1", "hashell-remoted", "hashell-remoted")
+    assert found.systemd and found.listening == {"3121"} and not found.connected and not found.running
+
+
+def test_the_daemon_that_runs_is_the_one_that_is_used() -> None:
+    found = machine(*OURS, *THEIRS, "runs pacemaker-remoted", "enabled pacemaker-remoted")
+    assert (found.service, found.running, found.at_boot) == ("pacemaker_remote", True, True)
+
+
+@pytest.mark.parametrize(
+    ("lines", "words"),
+    [
+        (["name web1"], "no remote node daemon .*pacemaker-remote"),
+        ([*OURS[:3]], "GnuTLS is not installed .*libgnutls30"),
+        ([*OURS, LISTENS], "port 3121 is in use by something else .*-p PORT"),
+        ([*OURS, "runs hashell-remoted", LISTENS, CONNECTED], "a remote node of another cluster"),
+    ],
+)
+def test_what_cannot_be_a_remote_node_is_told_with_the_remedy(lines: list[str], words: str) -> None:
+    with pytest.raises(HashellError, match=words):
+        check(machine(*lines), HOST, "3121", connected_to_us=False)
+
+
+def test_one_that_is_ours_already_is_fine() -> None:
+    check(machine(*OURS, "runs hashell-remoted", LISTENS, CONNECTED), HOST, "3121", connected_to_us=True)
+    check(machine(*THEIRS), HOST, "3121", connected_to_us=False)

@@ -1,0 +1,265 @@
+"""What is decided before a machine is touched for a new cluster; the lab makes them between machines."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+from typing import cast
+
+import pytest
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host
+from hashell.deploy import cluster_init, cluster_join, node
+from hashell.deploy.cluster_init import conf_text, ensure_authkey
+from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.machines.addresses import check_address_free, is_local_address
+from hashell.deploy.options import Options
+from hashell.deploy.ring.check import validate_conf
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.shell.commands.cluster.setup_options import parse_options
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
+from hashell.status.ring.output import status_json
+from hashell.status.ring.view import RingView, Votes
+from tests.deploy.machines.test_unit import Machine
+from tests.hashellcommand import parse_words
+
+TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
+
+
+def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The journal is asked for what came since the start."""
+    conf = tmp_path / "corosync.conf"
+    conf.touch()
+    monkeypatch.setattr(node, "NodeSettings", lambda: NodeSettings(corosync_conf=conf))
+    asked: list[list[str]] = []
+
+    def run(words: list[str], **_: object) -> subprocess.CompletedProcess[str]:
+        asked.append(words)
+        said = "" if "-S" in words else "error: of last year\n"
+        return subprocess.CompletedProcess(words, int(words[0] == "systemctl"), said, "")
+
+    monkeypatch.setattr(subprocess, "run", run)
+    monkeypatch.setattr(node, "has_unit", lambda: True)
+    with pytest.raises(HashellError, match="no reason was given"):
+        node.start(lambda _: None)
+    assert [words[0] for words in asked[:2]] == ["systemctl", "journalctl"]
+
+
+def test_heuristics_are_commands_with_names_of_their_own() -> None:
+    words = ["--qnetd-hostname", "h", "--qdevice-heuristics", "/usr/bin/test -f /a;/usr/bin/test -f /b"]
+    options = parse_options(parse_words("cluster init", words), "init")
+    assert options.heuristics == {
+        "mode": "sync",
+        "exec_test0": "/usr/bin/test -f /a",
+        "exec_test1": "/usr/bin/test -f /b",
+    }
+    text = CorosyncText(validate_conf(conf_text([{"node1": "192.0.2.11"}], options), bundled=True))
+    assert text.get("quorum.device.heuristics.exec_test1") == ["/usr/bin/test -f /b"]
+
+
+def test_a_new_ring_is_encrypted_unless_a_transport_without_encryption_is_named() -> None:
+    text = CorosyncEditor(conf_text([TWO], Options()))
+    assert [*text.get("totem.transport"), *text.get("totem.crypto_cipher"), *text.get("totem.crypto_hash")] == [
+        "knet",
+        "aes256",
+        "sha256",
+    ]
+    assert not text.is_open()
+    assert CorosyncEditor(conf_text([TWO], Options(transport="udpu"))).is_open()
+
+
+def test_only_a_key_that_nobody_else_could_read_is_used_again(tmp_path: Path) -> None:
+    settings = NodeSettings(authkey=tmp_path / "corosync" / "authkey")
+    first = ensure_authkey(settings)
+    assert len(first) == 256 and settings.authkey.stat().st_mode & 0o777 == 0o400
+    assert ensure_authkey(settings) == first
+    settings.authkey.chmod(0o644)
+    second = ensure_authkey(settings)
+    assert second != first and settings.authkey.stat().st_mode & 0o777 == 0o400
+    settings.authkey.chmod(0o600)
+    settings.authkey.write_bytes(b"short")
+    assert len(ensure_authkey(settings)) == 256
+
+
+def test_joining_takes_the_key_that_the_ring_uses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    settings = NodeSettings(
+        corosync_conf=tmp_path / "corosync.conf", authkey=tmp_path / "authkey", run_dir=tmp_path, state_dir=tmp_path
+    )
+    text = CorosyncEditor(generate_corosync_conf("office", TWO))
+    text.set("totem.keyfile", str(tmp_path / "ring.key"))
+    monkeypatch.setattr(cluster_join, "this_host", lambda: Host("node2", settings, local=True))
+    monkeypatch.setattr(cluster_join.certificates, "copy_bundle", lambda *hosts: None)
+    contact = Machine("node1", settings)
+    contact.answers.clear()
+    contact.answers["cat"] = (1, b"")
+    with pytest.raises(HashellError, match="the ring is encrypted|ring.key"):
+        cluster_join._install_cluster_files(JoinTarget(contact, text, [], None), str(text))
+    assert not settings.corosync_conf.exists()
+    contact.answers["cat"] = (0, b"k" * 256)
+    cluster_join._install_cluster_files(JoinTarget(contact, text, [], None), str(text))
+    key = tmp_path / "ring.key"
+    assert key.read_bytes() == b"k" * 256 and key.stat().st_mode & 0o777 == 0o400 and not settings.authkey.exists()
+
+
+def _three(monkeypatch: pytest.MonkeyPatch) -> tuple[JoinTarget, Machine, str]:
+    """node4 is about to join node1, node2 and node3."""
+    settings = NodeSettings()
+    monkeypatch.setattr(cluster_join, "local_hostname", lambda: "node4")
+    contact = Machine("node1", settings)
+    contact.answers.clear()
+    contact.written.clear()
+    monkeypatch.setattr(cluster_join, "Host", Machine)
+    found = JoinTarget(
+        contact, CorosyncText(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"})), ["192.0.2.14"], None
+    )
+    return found, contact, found.new_conf()
+
+
+def _ring(votes: int, members: Sequence[int]) -> str:
+    """What a node says of the ring."""
+    names = {node: f"node{node}" for node in (1, 2, 3, 4)}
+    view = RingView(
+        here=1,
+        names=names,
+        transport="knet",
+        token=1.0,
+        configured_token=1.0,
+        coefficient=0.0,
+        members=tuple(members),
+        votes=Votes(3, votes, 2, dict.fromkeys(names, 1)),
+    )
+    return status_json(view)
+
+
+_COROSYNC = """Quorum information
+------------------
+Nodes:            {0}
+
+Votequorum information
+----------------------
+Expected votes:   3
+Highest expected: 3
+Total votes:      {0}
+Quorum:           2
+"""
+
+
+@pytest.mark.parametrize("corosync", [False, True])
+@pytest.mark.parametrize(("total", "force", "joins"), [(3, False, True), (2, False, False), (2, True, True)])
+def test_a_vote_that_is_not_there_yet_takes_nobody_the_quorum(
+    monkeypatch: pytest.MonkeyPatch, total: int, force: bool, joins: bool, corosync: bool
+) -> None:
+    found, contact, conf = _three(monkeypatch)
+    said = _COROSYNC.format(total) if corosync else _ring(total, (1, 2))
+    contact.answers["if command -v hashell >/dev/null; then hashell corosync status"] = 0, said.encode()
+    read: list[Host] = []
+    monkeypatch.setattr(cluster_join.conffile, "reload", read.append)
+    if joins:
+        cluster_join._update_peers(found, conf, force=force)
+    else:
+        with pytest.raises(HashellError, match="2 of 3 votes are there.*no quorum"):
+            cluster_join._update_peers(found, conf, force=force)
+    assert bool(read) is joins
+
+
+@pytest.mark.parametrize("state", ["dead", "member"])
+def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pytest.MonkeyPatch, state: str) -> None:
+    """But one that has come into their ring is stopped first."""
+    found, contact, _ = _three(monkeypatch)
+    contact.answers["hashell corosync status --output-as=json"] = (
+        0,
+        _ring(3, (1, 2, 3, 4) if state == "member" else (1, 2, 3)).encode(),
+    )
+    read: list[Host] = []
+    monkeypatch.setattr(cluster_join.conffile, "reload", read.append)
+    monkeypatch.setattr(cluster_join, "is_cluster_running", lambda _: False)
+
+    def refuse(_: object) -> None:
+        raise failed("no start")
+
+    monkeypatch.setattr(cluster_join.node, "start", refuse)
+    with pytest.raises(HashellError, match="no start"):
+        cluster_join._start(cast("Running", None), found, lambda _: None)
+    assert read == ([contact] if state == "dead" else [])
+    assert set(contact.written.values()) == ({str(found.text).encode()} if read else set())
+
+
+def test_a_sample_file_is_no_cluster() -> None:
+    assert (
+        parse_configured_cluster(generate_corosync_conf("debian", {"node1": "127.0.0.1"})) is None
+        and parse_configured_cluster("") is None
+    )
+    assert parse_configured_cluster(generate_corosync_conf("office", {"node1": "192.0.2.11"})) is not None
+
+
+def test_own_addresses() -> None:
+    assert is_local_address("127.0.0.1") and not is_local_address("203.0.113.77")
+
+
+@pytest.mark.parametrize(
+    ("address", "message"),
+    [
+        ("127.0.0.1", "is an address of this machine itself"),
+        ("198.51.100.12", "is an address of node2 itself"),
+        ("203.0.113.77", "is in no network of this machine"),
+    ],
+)
+def test_the_clusters_own_address_is_nobodys_yet(address: str, message: str) -> None:
+    with pytest.raises(HashellError, match=message):
+        check_address_free(address, {"node1": "198.51.100.11", "node2": "198.51.100.12"})
+
+
+def test_an_address_is_that_of_one_link_of_one_node() -> None:
+    for link in (
+        {"node1": "192.0.2.11", "node2": "198.51.100.12"},
+        {"node1": "198.51.100.11", "node2": "192.0.2.12"},
+        {"node1": "198.51.100.11", "node2": "198.51.100.11"},
+    ):
+        with pytest.raises(HashellError, match="would be the address of two links or nodes"):
+            conf_text([TWO, link], Options())
+    text = CorosyncEditor(conf_text([TWO, {"node1": "198.51.100.11", "node2": "198.51.100.12"}], Options()))
+    with pytest.raises(HashellError, match=r"192\.0\.2\.13 would be the address of two links"):
+        text.add_node("node3", "192.0.2.13", ["192.0.2.13"])
+    text.update_link(1, {"node1": "198.51.100.12", "node2": "198.51.100.11"}, {})
+    assert text.links()[1] == {"node1": "198.51.100.12", "node2": "198.51.100.11"}
+    with pytest.raises(HashellError, match="two links"):
+        text.update_link(1, {"node1": "192.0.2.11"}, {})
+
+
+@pytest.mark.parametrize(("pid", "remedy"), [(7, "cluster stop"), (None, "cluster migrate --to hashell")])
+def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pid: int | None, remedy: str) -> None:
+    """One of Pacemaker is taken over rather than stopped, which would end its services."""
+    monkeypatch.setattr(cluster_init, "is_cluster_running", lambda settings: True)
+    monkeypatch.setattr(cluster_init, "running_pid", lambda settings: pid)
+    with pytest.raises(HashellError, match=remedy):
+        cluster_init.check_stopped(None)
+
+
+@pytest.mark.parametrize("own, first", [("debian", "this machine"), ("node1", "192.0.2.12")])
+def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Else corosync.conf would have one node for all of them."""
+    monkeypatch.setattr(cluster_init, "local_hostname", lambda: own)
+    monkeypatch.setattr(cluster_init.conffile, "read_cluster_conf", lambda _: None)
+    monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
+    with pytest.raises(HashellError, match=f"has the host name debian, as {first} has"):
+        cluster_init._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)
+
+
+def test_another_node_has_as_long_to_start_as_its_unit_allows(monkeypatch: pytest.MonkeyPatch) -> None:
+    timeouts = {}
+
+    def run(host: Host, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        timeouts[command] = host.seconds
+        return subprocess.CompletedProcess(command, 0, b"", b"")
+
+    monkeypatch.setattr(Host, "run", run)
+    monkeypatch.setattr(cluster_init, "ensure_authkey", lambda _settings: b"key")
+    cluster_init._set_up_peer(Host("beta", NodeSettings()), CorosyncText(""), Options(), lambda _event: None)
+    unit = Path(cluster_init.__file__).with_name("machines").joinpath("hashelld.service").read_text()
+    assert timeouts[cluster_init.START] > int(unit.partition("TimeoutStartSec=")[2].split()[0])

@@ -1,0 +1,47 @@
+"""Whether the others keep their quorum until the machine that joins has started."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from dataclasses import dataclass
+
+import pytest
+
+from hashell.client.hosts import Host
+from hashell.deploy import cluster_join
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.stack.corosyncconf.text import CorosyncText
+
+
+@dataclass(frozen=True)
+class Contact(Host):
+    """A node whose ring has these votes."""
+
+    expected: int = 0
+    total: int = 0
+
+    def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        votes = {"votes": {"expected": self.expected, "total": self.total}}
+        return subprocess.CompletedProcess(command, 0, json.dumps(votes).encode(), b"")
+
+
+@pytest.mark.parametrize(
+    ("expected", "total", "listed", "refused"),
+    [
+        (2, 2, 3, ""),
+        (3, 2, 4, "2 of 3 votes are there"),
+        (2, 2, 4, "2 of 3 votes are there"),  # the ring has not read of one whose join was broken off
+        (3, 2, 3, ""),  # it was listed before, and its vote is missed already
+    ],
+)
+def test_a_join_does_not_cost_the_others_their_quorum(expected: int, total: int, listed: int, refused: str) -> None:
+    text = CorosyncText(generate_corosync_conf("office", {f"node{n}": f"192.0.2.{n}" for n in range(1, listed + 1)}))
+    contact = Contact("node1", NodeSettings(), expected=expected, total=total)
+    if not refused:
+        cluster_join._check_votes(contact, text)
+        return
+    with pytest.raises(HashellError, match=refused):
+        cluster_join._check_votes(contact, text)

@@ -1,0 +1,181 @@
+"""A server whose address nobody brings would not start."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.grammar.agents import NoAgents
+from hashell.grammar.checks.addresses import (
+    check_netmasks,
+    check_node_address_conflicts,
+    check_required_addresses,
+    check_server_reachability,
+    check_subnets,
+)
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.parse.parser import CrmParser
+from hashell.model.text.xml_format import parse
+from tests.grammar.sentences.constraints import configured
+
+SERVER = "primitive web ocf:hashell:webserver params listenaddress="
+
+
+@pytest.mark.parametrize(
+    ("text", "missing"),
+    [
+        (f"{SERVER}192.0.2.9", ["192.0.2.9"]),
+        (f"{SERVER}192.0.2.9\nprimitive vip IPaddr2 params ip=192.0.2.8", ["192.0.2.9"]),
+        (f"{SERVER}192.0.2.9\nprimitive vip IPaddr2 params ip=192.0.2.9", []),
+        (f"{SERVER}127.0.0.1", []),
+        (f'{SERVER}"*"', []),
+        ("primitive cache ocf:heartbeat:varnish params listen_address=192.0.2.9:80", ["192.0.2.9"]),
+        ("primitive cache ocf:heartbeat:varnish params listen_address=0.0.0.0:80", []),
+        (
+            'primitive disk ocf:heartbeat:iSCSITarget params portals="[2001:db8::1]:3260 192.0.2.9"',
+            ["2001:db8::1", "192.0.2.9"],
+        ),
+    ],
+)
+def test_the_address_has_to_come_from_somewhere(text: str, missing: list[str]) -> None:
+    config = configured(text)
+    found = [
+        (one.owner, one.message.rpartition(" ")[2]) for one in check_required_addresses(config, list(config.objects()))
+    ]
+    assert found == [(config.objects()[0].get("id"), address) for address in missing]
+
+
+VIP = "primitive vip IPaddr2 params ip=192.0.2.9\n"
+SITE = f"{VIP}{SERVER}192.0.2.9"
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (f"{VIP}primitive web ocf:hashell:webserver", "listens on 127.0.0.1, where no other machine reaches it"),
+        (f"{VIP}{SERVER}127.0.0.1\ncolocation c inf: web vip", "listens on 127.0.0.1"),
+        (f"{VIP}{SERVER}127.0.0.1\nprimitive proxy haproxy\ngroup g vip proxy", ""),
+        (f"primitive vip IPaddr2 params ip=127.0.0.100\n{SERVER}127.0.0.100\ngroup g vip web", ""),
+        (SITE, "needs the address of vip, and may run on another node"),
+        (f"{SITE}\ngroup g vip web", ""),
+        (f"{SITE}\ncolocation c inf: web vip", "may start before its address vip is there"),
+        (f"{SITE}\ncolocation c inf: web vip\norder o vip web", ""),
+        (f"{SITE}\ncolocation c inf: vip web", "may start before its address vip is there"),
+        (f"{SITE}\ncolocation c inf: vip web\norder o vip web", ""),
+        (f"{SITE}\ncolocation c inf: vip disk\ncolocation d inf: web disk\nprimitive disk Dummy\norder o vip web", ""),
+        (f"{SITE}\nprimitive disk Dummy\ngroup g disk web\ncolocation c inf: vip disk\norder o vip g", ""),
+        (f"{SITE}\ncolocation c 100: web vip", "needs the address of vip, and may run on another node"),
+        (f"{SITE}\ngroup g web vip", "may start before its address vip is there"),
+        (f"{VIP}primitive web nginx\ngroup g web vip", ""),
+        (f"{VIP}primitive web ocf:hashell:webserver\ncolocation c inf: vip web", "listens on 127.0.0.1"),
+        (f"{VIP}primitive web nginx\ncolocation c inf: web vip", "may start before its address vip is there"),
+        (f"{VIP}primitive web nginx\ncolocation c inf: vip web", ""),
+        (f"{VIP}primitive web nginx", ""),
+        (
+            f"{SITE}\nclone all web\ncolocation c inf: vip all\norder o all vip",
+            "is a clone, and listens on the address",
+        ),
+        (f'{VIP}{SERVER}"*"\nclone all web\ncolocation c inf: vip all\norder o all vip', ""),
+        (f"{SITE}\ngroup g vip web\nclone all g", ""),
+        (f"{SITE}\nclone all web\ncolocation c inf: all vip\norder o vip all", ""),
+        (f'{VIP}{SERVER}"*"', "needs the address of vip, and may run on another node"),
+        (f'{VIP}{SERVER}"*"\ngroup g web vip', ""),
+        (f'primitive vip IPaddr2 params ip=2001:db8::9\n{SERVER}"*"\ngroup g vip web', "listens on *"),
+        (f"{VIP}primitive disk Filesystem\ncolocation c inf: disk vip", ""),
+    ],
+)
+def test_a_server_and_its_address_belong_together(text: str, said: str) -> None:
+    config = configured(text)
+    found = [one.text() for one in check_server_reachability(config, list(config.objects()))]
+    assert len(found) == bool(said) and all(one.startswith(f"web: {said}") for one in found)
+
+
+TWO = (
+    f"{SITE}\ngroup g vip web\nprimitive web2 ocf:hashell:webserver params listenaddress=192.0.2.9\ngroup g2 vip2 web2"
+)
+
+
+@pytest.mark.parametrize(
+    ("address", "hints"), [("192.0.2.9", []), ("192.0.2.10", ["listenaddress=192.0.2.10 is the address of vip2"])]
+)
+def test_a_server_belongs_to_the_address_that_it_runs_with(address: str, hints: list[str]) -> None:
+    config = configured(f"primitive vip2 IPaddr2 params ip={address}\n{TWO}")
+    assert [one.hint for one in check_server_reachability(config, list(config.objects()))] == hints
+
+
+class Nodes(NoAgents):
+    """They are in 192.0.2.0/24, if that is known."""
+
+    def __init__(self, *, known: bool = True) -> None:
+        self._known = known
+
+    def has_network(self, address: str) -> bool | None:
+        return address.startswith("192.0.2.") if self._known else None
+
+    def owner_of(self, address: str) -> str:
+        return "n1" if address == "192.0.2.1" else ""
+
+
+AWAY = "primitive vip IPaddr2 params ip=10.1.2.3"
+
+
+@pytest.mark.parametrize(
+    ("text", "known", "is_told"),
+    [
+        (AWAY, True, True),
+        (AWAY, False, False),
+        ("primitive vip IPaddr2 params ip=192.0.2.9", True, False),
+        ("primitive vip IPaddr2 params ip=127.0.0.100", True, False),
+        (f"{AWAY} nic=eth1 cidr_netmask=24", True, False),
+        (f"{AWAY}\nprimitive first IPaddr2 params ip=10.1.2.1 cidr_netmask=24 nic=eth1", True, False),
+        (f"{AWAY}\nprimitive card ocf:heartbeat:iface-vlan", True, False),
+        (f"{AWAY}\nprimitive far ocf:pacemaker:remote", True, False),
+    ],
+)
+def test_an_address_without_a_network_is_told_where_that_is_certain(text: str, known: bool, is_told: bool) -> None:
+    config = Configuration(configured(text).root, Nodes(known=known), CrmParser())
+    found = [one.text() for one in check_subnets(config, list(config.objects()))]
+    assert found == ["vip: no node is in the network of 10.1.2.3"] * is_told
+
+
+@pytest.mark.parametrize(
+    ("groups", "hint"),
+    [
+        ("", "`configure group web-group vip web` keeps them together"),
+        ("group site web x", "put vip before web in the group site"),
+        ("group net vip x", "put web behind vip in the group net"),
+        ("group site web x\ngroup net vip y", "`configure colocation web-with-vip inf: web vip` keeps them together"),
+    ],
+)
+def test_what_keeps_a_server_with_its_address_can_be_done(groups: str, hint: str) -> None:
+    config = configured(f"{SITE}\nprimitive x Dummy\nprimitive y Dummy\n{groups}")
+    assert [one.hint for one in check_server_reachability(config, list(config.objects()))] == [hint]
+
+
+def test_an_ipv4_address_has_a_network_of_its_kind() -> None:
+    text = "primitive {0} IPaddr2 params ip={1} cidr_netmask={2}"
+    given = (
+        ("a", "192.0.2.9", 99),
+        ("b", "192.0.2.10", 24),
+        ("c", "2001:db8::1", 64),
+        ("d", "192.0.2.11", "255.255.0.0"),
+    )
+    config = configured("\n".join(text.format(*one) for one in given))
+    found = check_netmasks(config, config.objects())
+    assert [each.owner for each in found] == ["a"]
+
+
+def test_the_address_of_a_node_does_not_float() -> None:
+    config = Configuration(configured(VIP + VIP.replace("vip", "own").replace(".9", ".1")).root, Nodes(), CrmParser())
+    [told] = check_node_address_conflicts(config, list(config.objects()))
+    assert told.text() == "own: 192.0.2.1 is the address of n1 itself, which would lose it when own stops or moves"
+    started = (
+        '<node_state><lrm><lrm_resources><lrm_resource id="own"><a/></lrm_resource></lrm_resources></lrm></node_state>'
+    )
+    config.root.find("status").append(parse(started))
+    assert not list(check_node_address_conflicts(config, list(config.objects()))), "the cluster has brought it"
+
+
+def test_ungrouped_resources_are_advised_an_order() -> None:
+    config = configured(f"{SITE}\ncolocation c inf: web vip")
+    (warning,) = check_server_reachability(config, list(config.objects()))
+    assert "configure order" in warning.hint

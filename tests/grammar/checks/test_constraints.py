@@ -1,0 +1,71 @@
+"""Rules that cannot hold together are named, and those that can are left alone."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.grammar.checks.constraints import check_contradictions, check_ineffective_orders
+from tests.grammar.sentences.constraints import configured
+
+BASE = """\
+primitive a ocf:pacemaker:Dummy
+primitive b ocf:pacemaker:Dummy
+primitive c ocf:pacemaker:Dummy
+primitive d ocf:pacemaker:Dummy
+group g c
+clone d-clone d
+"""
+
+
+def found(text: str, *checked: str) -> list[tuple[str, str]]:
+    config = configured(BASE + text)
+    elements = [config.get(name) for name in checked] if checked else config.objects()
+    return [(one.owner, one.message) for one in check_contradictions(config, elements)]
+
+
+def test_both_rules_are_named_in_words() -> None:
+    [(owner, message)] = found("colocation with inf: a b\ncolocation apart -inf: a b\n")
+    assert owner == "apart" and "a runs apart from b" in message and '"a runs with b" (with)' in message
+
+
+@pytest.mark.parametrize(
+    ("rules", "owners"),
+    [
+        ("colocation x inf: a b\ncolocation y inf: b c\ncolocation z -inf: a g\n", ["z"]),
+        ("colocation x inf: a b\ncolocation z -100: a b\n", []),
+        ("colocation x 100: a b\ncolocation z -inf: a b\n", []),
+        ("colocation x inf: a d-clone\ncolocation y inf: b d-clone\ncolocation z -inf: a b\n", []),
+    ],
+)
+def test_what_cannot_hold(rules: str, owners: list[str]) -> None:
+    assert [owner for owner, _ in found(rules)] == owners
+
+
+def test_old_ones_are_not_told_of_whoever_changes_something_else() -> None:
+    rules = "colocation with inf: a b\ncolocation apart -inf: a b\n"
+    assert found(rules, "c") == [] and len(found(rules, "with")) == 1
+
+
+@pytest.mark.parametrize(("score", "is_told"), [("-inf", True), ("-100", False)])
+def test_members_of_a_group_cannot_be_kept_apart(score: str, is_told: bool) -> None:
+    config = configured(f"primitive a Dummy\nprimitive b Dummy\ngroup g a b\ncolocation c {score}: a b")
+    said = [one.text() for one in check_contradictions(config, [config.get("c")])]
+    assert said == ['c: "a runs apart from b" tears the group g apart: rules about it hold no more'] * is_told
+
+
+@pytest.mark.parametrize(
+    ("rule", "names"),
+    [
+        ("p-clone:promote a", ["a"]),
+        ("p-clone:promote a:start", []),
+        ("p:promote g:start", []),
+        ("a p-clone:promote", []),
+        ("d-clone:demote a:stop", ["d-clone"]),
+        ("p-clone:promote a:promote b:promote", ["a", "b"]),
+    ],
+)
+def test_an_order_by_a_promotion_that_never_comes_is_told(rule: str, names: list[str]) -> None:
+    promoted = "primitive p ocf:pacemaker:Stateful\nclone p-clone p meta promotable=true\n"
+    config = configured(f"{BASE}{promoted}order o {rule}\n")
+    said = [one.text() for one in check_ineffective_orders(config, [config.get("o")])]
+    assert said == [f"o: {name} cannot be promoted, so that this order has no effect on it" for name in names]

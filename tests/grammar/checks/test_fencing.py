@@ -1,0 +1,49 @@
+"""Fencing devices that can fence nobody."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.authoring.agents import build_agent_info
+from hashell.grammar.agents import AgentInfo, NoAgents
+from hashell.grammar.checks.fencing import check_device_addresses, check_host_lists
+from hashell.ra.catalogue import known_metadata
+from tests.grammar.sentences.constraints import configured
+
+
+class Recorded(NoAgents):
+    """Agents as the catalogue has them."""
+
+    def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
+        metadata = known_metadata(standard, provider, agent)
+        return build_agent_info(metadata) if metadata is not None else None
+
+
+@pytest.mark.parametrize(
+    ("text", "reaches"),
+    [
+        ("fence_ipmilan", False),
+        ("fence_ipmilan params ip=192.0.2.9", True),
+        ("fence_ipmilan params ipaddr=192.0.2.9", True),
+        ("fence_ipmilan params port_as_ip=1 pcmk_host_map=node1:192.0.2.9", True),
+        ("fence_sbd params devices=/dev/sdb", True),
+    ],
+)
+def test_a_device_without_address_is_told(text: str, reaches: bool) -> None:
+    config = configured(f"primitive power stonith:{text}")
+    config.agents = Recorded()
+    assert (list(check_device_addresses(config, config.objects())) == []) is reaches
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        ("fence_ipmilan params ip=192.0.2.9", True),
+        ("fence_ipmilan params ip=192.0.2.9 pcmk_host_list=node1", False),
+        ("fence_apc params ip=192.0.2.9", False),
+    ],
+)
+def test_a_device_in_one_machine_says_in_which(text: str, says: bool) -> None:
+    config = configured(f"node 1: node1\nnode 2: node2\nprimitive power stonith:{text}")
+    config.agents = Recorded()
+    assert [each.owner for each in check_host_lists(config, config.objects())] == ["power"] * says

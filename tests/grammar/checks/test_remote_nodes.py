@@ -1,0 +1,51 @@
+"""Names and addresses of remote nodes and guests that something else has are refused, where they are written."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.grammar.checks.remote_nodes import check_remote_conflicts
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.parse.parser import CrmParser
+from hashell.model.cib.document import empty_cib
+
+PARSER = CrmParser()
+REMOTE = "primitive {} ocf:pacemaker:remote params server={}"
+VM = "primitive {} ocf:heartbeat:VirtualDomain params config=/vm.xml meta remote-node={}"
+
+
+def _found(*lines: str, checked: str = "") -> list[str]:
+    """What is said of the resource `checked`, else of all."""
+    config = Configuration(empty_cib(), parser=PARSER)
+    text = "\n".join(["node 1: node1", *lines])
+    apply_statements(config, PARSER.parse_text(text, "test").check(), Mode.CREATE)
+    elements = [config.get(checked)] if checked else config.objects()
+    return [diagnostic.text() for diagnostic in check_remote_conflicts(config, elements)]
+
+
+def test_nodes_of_their_own_are_fine() -> None:
+    assert _found(REMOTE.format("r1", "a"), REMOTE.format("r2", "b"), VM.format("vm", "g1")) == []
+    assert _found(REMOTE.format("r1", "a"), REMOTE.format("r2", "a port=3122")) == []
+
+
+@pytest.mark.parametrize(
+    ("lines", "words"),
+    [
+        ([REMOTE.format("node1", "a")], "called node1, which is a member of the ring"),
+        ([VM.format("vm", "node1")], "called node1, which is a member of the ring"),
+        ([VM.format("vm", "vm")], "called vm, which is the name of a resource"),
+        ([VM.format("vm", "g1"), VM.format("vm2", "g1 remote-addr=b")], "called g1, as that of vm"),
+        ([REMOTE.format("r1", "a"), REMOTE.format("r2", "a")], "connects to a, port 3121, as r1 does"),
+        ([REMOTE.format("r1", "a"), VM.format("vm", "a")], "connects to a, port 3121, as r1 does"),
+    ],
+)
+def test_what_clashes_is_said_once(lines: list[str], words: str) -> None:
+    (said,) = _found(*lines)
+    assert words in said
+
+
+def test_a_fault_that_was_there_before_does_not_hold_up_something_else() -> None:
+    lines = [REMOTE.format("r1", "a"), REMOTE.format("r2", "a"), REMOTE.format("r3", "b")]
+    assert _found(*lines, checked="r3") == []
+    assert len(_found(*lines, checked="r1")) == 1

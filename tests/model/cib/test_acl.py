@@ -1,0 +1,125 @@
+"""Who may read and change what."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.cib import acl
+from hashell.model.cib.document import CallOption, Rc
+from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
+from hashell.model.text.xml_format import compact, parse
+
+ACLS = (
+    '<acls><acl_role id="operator"><acl_permission id="p1" kind="read" xpath="/cib"/>'
+    '<acl_permission id="p2" kind="write" object-type="nvpair" reference="a-role"/>'
+    '<acl_permission id="p3" kind="deny" xpath="//nvpair[@name=\'password\']"/></acl_role>'
+    '<acl_role id="editor"><acl_permission id="p4" kind="write" xpath="//resources"/></acl_role>'
+    '<acl_role id="spy"><acl_permission id="p5" kind="read" reference="b"/></acl_role>'
+    '<acl_target id="joe"><role id="operator"/></acl_target>'
+    '<acl_target id="x" name="ann"><role id="editor"/></acl_target>'
+    '<acl_group id="spies"><role id="spy"/></acl_group></acls>'
+)
+CIB = (
+    '<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0">'
+    '<configuration><crm_config><cluster_property_set id="o"><nvpair id="e" name="enable-acl" value="true"/>'
+    '</cluster_property_set></crm_config><nodes/><resources><primitive id="a" class="ocf" type="D">'
+    '<meta_attributes id="a-m"><nvpair id="a-role" name="target-role" value="Started"/>'
+    '<nvpair id="a-pw" name="password" value="secret"/></meta_attributes></primitive>'
+    '<primitive id="b" class="ocf" type="D"/></resources><constraints/>' + ACLS + "</configuration><status/></cib>"
+)
+AROUND = RequestContext(groups=lambda user: ("spies",) if user == "sid" else ())
+
+
+def read(user: str) -> tuple[int, str]:
+    outcome = perform_query(parse(CIB), CibRequest("cib_query", user=user), AROUND)
+    return outcome.rc, compact(outcome.output) if outcome.output is not None else ""
+
+
+def change(user: str, op: str, data: str | None, section: str | None = "resources", options: int = 0) -> int:
+    request = CibRequest(op, section, CallOption(options), parse(data) if data else None, user=user)
+    return perform(parse(CIB), request, AROUND).rc
+
+
+def test_superusers_and_clusters_without_acls_are_free():
+    cib = parse(CIB)
+    assert not acl.applies_to(cib, "root") and not acl.applies_to(cib, "hacluster") and not acl.applies_to(cib, None)
+    assert acl.applies_to(cib, "joe") and not acl.applies_to(parse(CIB.replace('"true"', '"false"')), "joe")
+
+
+def test_denied_parts_are_cut_out():
+    rc, text = read("joe")
+    assert rc == 0 and "target-role" in text and "secret" not in text
+
+
+def test_only_readable_parts_and_the_way_to_them_are_shown():
+    rc, text = read("sid")
+    assert (rc, text) == (
+        0,
+        '<cib><configuration><resources><primitive id="b" class="ocf" type="D"/></resources></configuration></cib>',
+    )
+
+
+def test_without_permissions_nothing_is_readable():
+    assert read("bob") == (Rc.EACCES, "")
+
+
+@pytest.mark.parametrize(
+    ("user", "op", "data", "rc"),
+    [
+        ("joe", "cib_modify", '<nvpair id="a-role" value="Stopped"/>', 0),
+        ("joe", "cib_modify", '<nvpair id="a-pw" value="known"/>', Rc.EACCES),
+        ("joe", "cib_modify", '<primitive id="b" type="E"/>', Rc.EACCES),
+        ("joe", "cib_delete", '<nvpair id="a-pw"/>', Rc.EACCES),
+        ("joe", "cib_create", '<primitive id="c" class="ocf" type="D"/>', Rc.EACCES),
+        ("ann", "cib_create", '<primitive id="c" class="ocf" type="D"/>', 0),
+        ("ann", "cib_delete", '<primitive id="b"/>', 0),
+        ("sid", "cib_modify", '<primitive id="b" type="E"/>', Rc.EACCES),
+        ("bob", "cib_modify", '<primitive id="b" type="E"/>', Rc.EACCES),
+        ("root", "cib_modify", '<primitive id="b" type="E"/>', 0),
+    ],
+)
+def test_changes(user, op, data, rc):
+    assert change(user, op, data) == rc
+
+
+@pytest.mark.parametrize(
+    ("rules", "data", "rc"),
+    [
+        ({"//resources": "write", "//nvpair[@name='password']": "deny"}, '<nvpair id="a-pw" name="x"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="a-pw" name="target-role"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="e" name="target-role"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="a-role" value="Stopped"/>', 0),
+    ],
+)
+def test_nothing_becomes_his_by_another_name(rules: dict[str, str], data: str, rc: int):
+    own = "".join(f'<acl_permission id="q{kind}" kind="{kind}" xpath="{path}"/>' for path, kind in rules.items())
+    eve = f'<acl_role id="r">{own}</acl_role><acl_target id="eve"><role id="r"/></acl_target>'
+    cib = parse(CIB.replace("<acls>", f"<acls>{eve}"))
+    assert perform(cib, CibRequest("cib_modify", "configuration", data=parse(data), user="eve"), AROUND).rc == rc
+
+
+def test_nobody_gives_himself_a_right():
+    grant = '<acl_target id="bob"><role id="editor"/></acl_target>'
+    assert change("ann", "cib_create", grant, "acls") == Rc.EACCES
+
+
+def test_a_broken_permission_grants_nothing():
+    broken = CIB.replace('xpath="//resources"', 'xpath="//["')
+    request = CibRequest("cib_delete", "resources", data=parse('<primitive id="b"/>'), user="ann")
+    assert perform(parse(broken), request, AROUND).rc == Rc.EACCES
+
+
+def test_a_role_that_leads_back_to_itself_is_read_once():
+    """Without validation it can be written, and would end every CIB manager that judges one of its users."""
+    cib = parse(
+        '<cib validate-with="none"><configuration><acls><acl_target id="u"><role id="r"/></acl_target>'
+        '<acl_role id="r"><role id="r"/><acl_permission id="p" kind="read" xpath="/cib"/></acl_role>'
+        "</acls></configuration></cib>"
+    )
+    assert acl.permissions(cib, "u", ()) == [("read", "/cib")]
+
+
+def test_to_replace_something_with_the_same_takes_the_right_to_write_it():
+    """It makes the CIB newer."""
+    assert change("bob", "cib_replace", "<constraints/>", "constraints") == Rc.EACCES
+    assert change("ann", "cib_replace", '<primitive id="b" class="ocf" type="D"/>') == 0

@@ -1,0 +1,129 @@
+"""A commit is planned on the cluster as it is at that moment, however long the level has been open."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from copy import deepcopy
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from runningcib import let_run
+
+from hashell.client.diagnostics import Warned
+from hashell.grammar.lines import logical_lines
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.commit_preview import warn_of_duplicate_starts
+from hashell.shell.execute import run_line
+from hashell.shell.session import Session
+from hashell.status.ring.lease import LeaseView
+from tests.hashellcommand import Hashell
+from tests.stack.crmd.remote.remotecluster import cluster
+
+Type = Callable[[str], ExitCode]
+
+
+@pytest.fixture
+def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The questions, to which the answer is no."""
+    questions: list[str] = []
+    monkeypatch.setattr("builtins.input", lambda question="": questions.append(question) or "n")
+    return questions
+
+
+@pytest.fixture
+def opened(hashell: Hashell) -> Iterator[Callable[[], Type]]:
+    """Opens a configure level while nothing runs; what it returns is given the lines that are typed there."""
+    assert hashell("configure", "primitive", "p", "ocf:pacemaker:Dummy").code == 0
+    sessions: list[Session] = []
+
+    def open_level() -> Type:
+        sessions.append(session := Session(interactive=True))
+        run_line(session, logical_lines("configure")[0])
+        run_line(session, logical_lines("location off p -inf: node1")[0])
+        return lambda line: run_line(session, logical_lines(line)[0])
+
+    yield open_level
+    for session in sessions:
+        session.close()
+
+
+def test_what_runs_by_now_is_not_moved_unasked(
+    opened: Callable[[], Type], cib_file: Path, asked: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = opened()
+    let_run(cib_file, p="node1")
+    typed("commit")
+    assert len(asked) == 1 and 'id="off"' not in cib_file.read_text()
+    assert "moves 1" in capsys.readouterr().out
+
+
+def test_the_plan_has_what_others_changed_meanwhile(
+    hashell: Hashell, opened: Callable[[], Type], cib_file: Path, asked: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = opened()
+    let_run(cib_file, p="node1")
+    assert hashell("configure", "location", "theirs", "p", "-inf:", "node2").code == 0
+    capsys.readouterr()
+    typed("commit --plan")
+    assert "node1 -> node3" in capsys.readouterr().out
+    typed("commit replace")
+    assert "node1 -> node2" in capsys.readouterr().out and len(asked) == 1  # it would undo the other's change
+
+
+def test_a_plan_that_was_shown_counts_until_the_cluster_changes(
+    opened: Callable[[], Type], cib_file: Path, asked: list[str]
+) -> None:
+    typed = opened()
+    typed("commit --plan")
+    let_run(cib_file, p="node1")
+    typed("commit")
+    assert len(asked) == 1
+    typed("commit --plan")
+    typed("commit")
+    assert len(asked) == 1 and 'id="off"' in cib_file.read_text()
+
+
+def test_what_runs_by_now_is_not_deleted(
+    opened: Callable[[], Type], cib_file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = opened()
+    let_run(cib_file, p="node1")
+    assert typed("delete p") != ExitCode.OK
+    assert "p is running" in capsys.readouterr().err
+
+
+def test_a_change_that_clashes_is_refused_before_anybody_is_asked(
+    hashell: Hashell, opened: Callable[[], Type], cib_file: Path, asked: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = opened()
+    let_run(cib_file, p="node1")
+    assert hashell("configure", "location", "off", "p", "-inf:", "node2").code == 0
+    assert typed("commit") != ExitCode.OK and not asked
+    assert capsys.readouterr().err.count("changed meanwhile") == 1
+
+
+def test_the_plan_says_what_a_lost_node_means_where_nodes_have_a_lease(
+    opened: Callable[[], Type], cib_file: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    let_run(cib_file, p="node2")
+    typed, lease = opened(), LeaseView("held", seconds=0.3)
+    typed("property stonith-enabled=true")
+    typed("primitive ip IPaddr2 params ip=192.0.2.1")
+    said = "ip is without service for about 0.4 s when its node is lost (lease)"
+    for view in (None, lease):
+        monkeypatch.setattr("hashell.shell.commit_preview.read_lease_state", lambda session, view=view: view)
+        typed("commit --plan")
+        assert (said in capsys.readouterr().out) is (view is lease)
+
+
+@pytest.mark.parametrize("ours", [True, False])
+def test_who_is_connected_by_pacemaker_is_named_before_its_services_run_twice(ours: bool) -> None:
+    before = cluster()[0].cib
+    after = deepcopy(before)
+    after.xpath("//nvpair[@name='server']")[0].set("value", "10.0.0.20")
+    told: list[Warned] = []
+    session = SimpleNamespace(run=lambda answer: answer, tell=told.append)
+    session.cluster = lambda: SimpleNamespace(is_ours=lambda host: ours and host == "n1")
+    assert warn_of_duplicate_starts(session, before, after) is not ours  # type: ignore[arg-type]
+    assert ["n1" in each.message and "node standby r1" in each.hint for each in told] == ([] if ours else [True])

@@ -1,0 +1,88 @@
+"""Commands that are tried on a copy of the CIB reach nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from hashell.model.diagnostics import HashellError
+from hashell.shell.dry_run import build_audit_hook
+from hashell.tui.changes.shell_command import dry_run_command
+from tests.status.clusters import cluster
+
+#: One of each kind that is declared as a pure change of the CIB.
+TRIED = (
+    "configure primitive spare ocf:pacemaker:Dummy params op_sleep=1",
+    "configure default-timeouts db",
+    "resource stop db",
+    "node standby node1",
+    "maintenance on",
+)
+
+
+@pytest.mark.parametrize("command", TRIED)
+def test_a_change_of_the_cib_is_tried(command: str) -> None:
+    before = cluster()
+    after = asyncio.run(dry_run_command(command, before))
+    assert after.get("epoch") != before.get("epoch")
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["configure filter 'touch {mark}; cat'", "configure save {mark}", "options set editor foo", "cluster kill node1"],
+)
+def test_what_may_do_more_is_not_run(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    with pytest.raises(HashellError, match="may do more"):
+        asyncio.run(dry_run_command(command.format(mark=tmp_path / "mark"), cluster()))
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("event", "arguments"),
+    [
+        ("open", ("/etc/hosts", "w", os.O_WRONLY)),
+        ("os.remove", ("/etc/hosts", -1)),
+        ("os.rename", ("{folder}/cib.xml", "/etc/hosts", -1, -1)),
+        ("os.kill", (1, 15)),
+        ("socket.connect", (None, "\0cib_rw")),
+        ("subprocess.Popen", ("agent", ["agent", "start"], None, None)),
+    ],
+)
+def test_its_process_is_confined(event: str, arguments: tuple[object, ...], tmp_path: Path) -> None:
+    check = build_audit_hook(tmp_path)
+    with pytest.raises(PermissionError):
+        check(event, tuple(a.format(folder=tmp_path) if isinstance(a, str) else a for a in arguments))
+    check("open", (str(tmp_path / "cib.xml"), "w", os.O_WRONLY))
+    check("open", ("/etc/hosts", "r", os.O_RDONLY))
+    check("subprocess.Popen", ("agent", ["agent", "meta-data"], None, None))
+
+
+def test_the_interpreter_tells_of_all_of_it(tmp_path: Path) -> None:
+    """In a process of its own, because it stays confined."""
+    program = f"""
+import os, socket, subprocess, sys
+from pathlib import Path
+from hashell.shell.dry_run import confined_to
+sys.addaudithook(confined_to(Path({str(tmp_path / "inside")!r})))
+for work in (
+    lambda: open({str(tmp_path / "mark")!r}, "w"),
+    lambda: os.mkdir({str(tmp_path / "mark")!r}),
+    lambda: subprocess.run(["true"]),
+    lambda: os.system("true"),
+    lambda: os.kill(os.getpid(), 0),
+    lambda: socket.socket(socket.AF_UNIX).connect("\\0nobody"),
+):
+    try:
+        work()
+    except PermissionError:
+        print("refused")
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60)
+    assert done.stdout.split() == ["refused"] * 6, done.stderr
+    assert not list(tmp_path.iterdir())

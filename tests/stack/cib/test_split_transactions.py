@@ -1,0 +1,56 @@
+"""Transactions where nodes of older releases are in the cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.cib.document import Rc
+from hashell.model.text.xml_format import parse
+from tests.stack.cib.network import Network
+
+PAIR = (
+    '<cib_command t="cib" cib_op="cib_modify" cib_section="crm_config" cib_callid="1" cib_callopt="1032"><cib_calldata>'
+    '<crm_config><cluster_property_set id="s"><nvpair id="{0}" name="{0}" value="1"/></cluster_property_set>'
+    "</crm_config></cib_calldata></cib_command>"
+)
+BOTH = f"<cib_transaction>{PAIR.format('a')}{PAIR.format('b')}</cib_transaction>"
+
+
+@pytest.fixture
+def net() -> Network:
+    found = Network("n1", "n2", "n3")
+    for name in ("n1", "n2", "n3"):
+        found[name].core.document.set("crm_feature_set", "3.16.1")
+    return found
+
+
+def test_they_are_sent_one_by_one_and_answered_once(net: Network) -> None:
+    client = net["n1"].client()
+    assert net["n1"].call(client, "cib_commit_transact", BOTH) == (0, None)
+    assert [text.count("cib_transaction") for _sender, text, _to in net.sent_besides_pings()] == [0, 0]
+    found = net["n3"].core.document.xpath("configuration/crm_config//nvpair/@id")
+    assert found == ["a", "b"] and len(net.digests()) == 1
+
+
+def test_an_empty_one_is_answered(net: Network) -> None:
+    client = net["n1"].client()
+    assert net["n1"].call(client, "cib_commit_transact", "<cib_transaction/>") == (0, None)
+    assert not net.sent
+
+
+def test_nothing_is_sent_that_the_trial_has_not_seen(net: Network) -> None:
+    hidden = '<cib_transaction><cib_command t="cib" cib_op="cib_slave"/></cib_transaction>'
+    request = f'<x cib_op="cib_commit_transact"><cib_calldata><cib_transaction/>{hidden}</cib_calldata></x>'
+    node = net["n1"]
+    node.run(node.core.client_request(node.client(user="eve", privileged=False), 2, parse(request), net.now))
+    assert not net.queue
+
+
+def test_an_upgrade_goes_no_further_than_all_can_follow(net: Network) -> None:
+    for name in ("n1", "n2", "n3"):
+        net[name].core.document.set("validate-with", "pacemaker-3.8")
+    net["n1"].core.primary = True
+    client = net["n1"].client()
+    assert net["n1"].call(client, "cib_upgrade") == (0, None)
+    assert net["n2"].core.document.get("validate-with") == "pacemaker-3.9"
+    assert net["n1"].call(client, "cib_upgrade")[0] == Rc.SCHEMA_UNCHANGED

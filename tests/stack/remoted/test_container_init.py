@@ -1,0 +1,73 @@
+"""The first process of a container."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from hashell.stack.interpreter import with_hashell_pythonpath
+from hashell.stack.remoted import container_init
+
+SETTINGS = """# for this host
+PCMK_remote_port=3500
+PCMK_logfile="/var/log/a b"
+PCMK_kept=new
+no setting
+1x=2
+"""
+
+
+@pytest.mark.parametrize(
+    ("wish", "pid", "first", "reads"),
+    [(None, 1, True, True), (None, 7, False, False), ("full", 7, True, True), ("vars", 1, False, True)],
+)
+def test_settings_are_read_where_they_are_meant(tmp_path, wish, pid, first, reads):
+    path = tmp_path / "pcmk-init.env"
+    path.write_text(SETTINGS)
+    environment = {"PCMK_kept": "old", **({"PCMK_remote_pid1": wish} if wish else {})}
+    before = dict(environment)
+    assert container_init.prepare(environment, pid, str(path)) is first
+    found = {"PCMK_remote_port": "3500", "PCMK_logfile": "/var/log/a b"} if reads else {}
+    assert environment == {**before, **found}
+    assert container_init.prepare({}, 1, str(tmp_path / "none")) is True
+
+
+PROGRAM = """
+import os, signal, sys
+from hashell.stack.remoted.container_init import stay
+
+def run():
+    if sys.argv[1] == "told":
+        heard = []
+        signal.signal(signal.SIGTERM, lambda *_: heard.append(1))
+        print("ready", flush=True)
+        while not heard:
+            signal.pause()
+        return 5
+    if sys.argv[1] == "killed":
+        os.kill(os.getpid(), signal.SIGKILL)
+    return int(sys.argv[1])
+
+sys.exit(stay(run))
+"""
+
+
+def begin(word: str) -> subprocess.Popen[str]:
+    words = [sys.executable, "-c", PROGRAM, word]
+    return subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=with_hashell_pythonpath(os.environ))
+
+
+@pytest.mark.parametrize(("word", "code"), [("0", 0), ("100", 100), ("killed", 128 + signal.SIGKILL)])
+def test_it_ends_as_the_daemon_does(word, code):
+    assert begin(word).wait(60) == code
+
+
+def test_it_passes_the_order_to_stop_on():
+    process = begin("told")
+    assert process.stdout is not None and process.stdout.readline() == "ready\n"
+    process.terminate()
+    assert process.wait(60) == 5

@@ -1,0 +1,320 @@
+"""Nodes that fence themselves: waited for, told to, and never believed when they cannot."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from lxml import etree
+
+from hashell.model.timing import RingTiming
+from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
+from hashell.stack.stonithd.core import Fencer
+from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing
+from hashell.stack.wire.stonithd.messages import CAME_SINCE
+from tests.stack.stonithd.bus import GOOD, Bus, status
+
+OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
+<nvpair id="a" name="stonith-watchdog-timeout" value="10s"/><nvpair id="b" name="have-watchdog" value="{}"/>
+</cluster_property_set></crm_config><nodes/><resources>{}</resources></configuration><status/></cib>"""
+
+
+NAMES = ("n1", "n2", "n3")
+OPTIONS = FencingConfiguration(
+    waiting_ms=10_000, have_watchdog=True, nodeids={name: str(number) for number, name in enumerate(NAMES, 1)}
+)
+
+
+def cluster(*guarded: str) -> Bus:
+    """A watchdog of 5 s guards some of the nodes."""
+    bus = Bus(*NAMES)
+    for name, core in bus.cores.items():
+        bus.apply(name, core.configure(OPTIONS, bus.now))
+        there = name in guarded
+        bus.apply(name, core.watchdog(5000 if there else 0, bus.at(), guarded=there))
+    bus.run(1)
+    return bus
+
+
+def waited(bus: Bus, target: str = "n3") -> tuple[float, tuple[str | None, str | None]]:
+    """Fence the target from n1: the seconds that it took, and how it went."""
+    client, began = bus.client("n1"), bus.now
+    bus.fence(client, target, "reboot")
+    bus.run()
+    return round(bus.now - began, 1), status(bus.result(client))
+
+
+def test_a_lost_node_is_taken_for_reset_after_its_time() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.kill("n3")
+    assert waited(bus) == (14.0, ("0", "0"))
+    assert next(iter(bus.cores["n2"].history.ops.values())).delegate == "n3"
+
+
+def test_one_that_has_no_watchdog_is_not() -> None:
+    bus = cluster("n1", "n2")
+    bus.kill("n3")
+    assert waited(bus)[1] == ("10", "1")
+
+
+def test_one_that_was_never_heard_is_not_either() -> None:
+    bus = cluster("n1", "n2")
+    bus.apply("n1", bus.cores["n1"].configure(replace(OPTIONS, nodeids={"n9": "9"}), bus.now))
+    assert waited(bus, "n9")[1] == ("10", "1")
+    assert any("nobody knows whether a watchdog resets n9" in line for line in bus.log)
+
+
+@pytest.mark.parametrize(("guarded", "outcome"), [(("n1", "n2", "n3"), ("0", "0")), (("n1", "n2"), ("10", "1"))])
+def test_what_a_lost_node_had_said_outlives_all_fencers(guarded: tuple[str, ...], outcome: tuple[str, str]) -> None:
+    """Also one without a watchdog, which may still run its services."""
+    bus = cluster(*guarded)
+    bus.kill("n3")
+    for name in ("n1", "n2"):
+        bus.restart(name)
+        bus.apply(name, bus.cores[name].configure(OPTIONS, bus.now))
+    bus.run(1)
+    assert waited(bus)[1] == outcome
+
+
+def test_of_two_memories_the_one_without_a_watchdog_counts() -> None:
+    """n2 was away when n3 lost its watchdog, and n1 has been started anew since."""
+    bus = cluster("n1", "n2", "n3")
+    bus.kill("n3")
+    bus.kept["n1"] = {"n3": 0}
+    for name in ("n1", "n2"):
+        bus.restart(name)
+        bus.apply(name, bus.cores[name].configure(OPTIONS, bus.now))
+    bus.run(1)
+    client = bus.client("n2")
+    bus.fence(client, "n3", "reboot")
+    bus.run()
+    assert status(bus.result(client)) == ("10", "1")
+
+
+def test_a_node_that_is_there_is_told_to_reset_itself() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None  # it does not live to answer
+    client, began = bus.client("n1"), bus.now
+    bus.fence(client, "n3", "reboot")
+    bus.run(1)
+    assert [node for node, _ in bus.fencing_runs()] == ["n3"]
+    bus.kill("n3")
+    bus.run()
+    assert round(bus.now - began, 1) == 14.0 and status(bus.result(client)) == ("0", "0")
+
+
+def test_another_device_is_better() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.device("n2", "F")
+    bus.kill("n3")
+    bus.behaviour = lambda node, options: (1, GOOD)
+    assert waited(bus)[0] < 2 and [node for node, _ in bus.fencing_runs()] == ["n2"]
+
+
+def test_one_that_comes_back_alive_is_told_anew() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.kill("n3")
+    client, began = bus.client("n1"), bus.now
+    bus.fence(client, "n3", "reboot")
+    bus.run(4)
+    bus.now = began + 4
+    bus.alive.append("n3")
+    bus.behaviour = lambda node, options: None
+    for name in ("n1", "n2"):
+        bus.apply(name, bus.cores[name].members(bus.alive, ["n3"], [], bus.at(), ["n3"]))
+    bus.run(1)
+    assert [node for node, _ in bus.fencing_runs()] == ["n3"]
+    bus.kill("n3")
+    bus.run()
+    assert round(bus.now - began) == 18, "the time begins anew"
+    assert status(bus.result(client)) == ("0", "0")
+
+
+def test_one_that_has_refused_is_not_taken_for_reset_when_it_falls_silent() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "reboot")
+    bus.run(1)
+    bus.kill("n3")
+    bus.alive.append("n3")
+    bus.cores["n3"] = Fencer("n3", process=Process("second", respawned=True))
+    for name in NAMES:
+        bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    bus.run(1.5)
+    bus.kill("n3")
+    bus.run()
+    assert status(bus.result(client)) == ("10", "1")
+
+
+@pytest.mark.parametrize(
+    ("process", "resets", "outcome"),
+    [(Process("next"), 1, ("0", "0")), (Process(), 1, ("0", "0")), (Process("next", respawned=True), 2, ("4", "1"))],
+    ids=["as it should", "as an older release", "with a fencer that is restarted each time"],
+)
+def test_one_that_boots_quickly_is_not_reset_without_end(
+    process: Process, resets: int, outcome: tuple[str, str]
+) -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "reboot")
+    for _ in range(4):
+        bus.run(3)
+        bus.kill("n3")
+        bus.alive.append("n3")
+        fencer = bus.cores["n3"] = Fencer("n3", process=process)
+        bus.apply("n3", fencer.configure(OPTIONS, bus.now) + fencer.watchdog(5000, bus.at(), guarded=True))
+        for name in NAMES:
+            bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    assert (len(bus.fencing_runs()), status(bus.result(client))) == (resets, outcome)
+
+
+def test_its_reset_is_told_before_it_can_be_given_services() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "off")
+    bus.run(1)
+    bus.kill("n3")
+    bus.alive.append("n3")
+    bus.cores["n3"] = Fencer("n3", process=Process("next"))
+    controller = bus.client("n3")
+    for name in NAMES:
+        bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    bus.run(0.1)
+    assert status(bus.result(client)) == ("0", "0")
+    assert any(element.get(CAME_SINCE) for event in bus.events[controller] for element in event.iter())
+
+
+def test_beside_pacemaker_a_node_without_watchdog_leaves() -> None:
+    selves = SelfFencing("n1", {})
+    selves.waiting_ms, selves.have_watchdog = 10_000, True
+    selves.record_greeting("n2", SelfFencing("n2", {}).greeting())
+    assert not selves.must_leave(["n1", "n2"], 0, guarded=False) and not selves.must_leave(["n1"], 100, guarded=False)
+    selves.record_greeting("n3", etree.Element("stonith_command", st_op="poke"))
+    members = ["n1", "n2", "n3"]
+    assert not selves.must_leave(members, 100, guarded=False)
+    assert not selves.must_leave(members, 105, guarded=True)
+    assert not selves.must_leave(members, 106, guarded=False)
+    assert selves.must_leave(members, 116, guarded=False)
+    selves.have_watchdog = False
+    assert not selves.must_leave(members, 117, guarded=False), "these are older nodes of ours"
+
+
+def test_the_core_says_so() -> None:
+    bus = cluster("n2", "n3")
+    core = bus.cores["n1"]
+    bus.apply("n1", core.peer_message("n3", etree.Element("stonith_command", st_op="poke"), bus.at()))
+    assert core.watchdog(0, bus.at(), guarded=False) == []
+    bus.now += 10
+    assert core.watchdog(0, bus.at(), guarded=False) == [MustLeave()]
+    core.set_membership(["n1", "n3"], quorate=False)
+    assert core.watchdog(0, bus.at(), guarded=False) == [], "a watchdog of our own is armed with the majority only"
+
+
+@pytest.mark.parametrize(
+    ("resource", "only"),
+    [
+        ("", None),
+        (
+            '<primitive id="watchdog" class="stonith" type="fence_watchdog"><instance_attributes id="i">'
+            '<nvpair id="l" name="pcmk_host_list" value="N1 n2"/></instance_attributes></primitive>',
+            frozenset({"n1", "n2"}),
+        ),
+    ],
+)
+def test_what_the_configuration_says(resource: str, only: frozenset[str] | None) -> None:
+    found = read_configuration(etree.fromstring(OPTION.format("true", resource)), "n1", 0)
+    assert (found.waiting_ms, found.have_watchdog, found.self_fencing) == (10_000, True, only)
+    assert found.devices == []
+
+
+def test_a_fencer_that_comes_later_hears_what_lost_nodes_had_said() -> None:
+    """Else a machine without a watchdog would be taken for reset as soon as the others were restarted."""
+    early, late, lost = SelfFencing("n1", {}), SelfFencing("n2", {}), SelfFencing("n3", {})
+    early.record_greeting("n3", lost.greeting())
+    early.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
+    late.waiting_ms, late.have_watchdog = 10_000, True
+    assert not late.does("n3", member=True)[0], "nobody knows"
+    late.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
+    late.record_greeting("n1", early.greeting())
+    assert not late.does("n3", member=True)[0] and late.does("n4", member=True)[0]
+    lost.resets_in = 5000
+    late.record_greeting("n3", lost.greeting())
+    late.record_greeting("n1", early.greeting())
+    assert late.does("n3", member=True)[0], "its own word counts more"
+
+
+def test_beside_pacemaker_a_watchdog_that_waits_longer_than_the_others_is_none() -> None:
+    selves = SelfFencing("n1", {})
+    selves.waiting_ms, selves.have_watchdog, selves.resets_in = 4000, True, 5000
+    selves.record_greeting("n2", etree.Element("stonith_command", st_op="poke"))
+    assert not selves.must_leave(["n1", "n2"], 0, guarded=True)
+    assert selves.must_leave(["n1", "n2"], 10, guarded=True)
+    selves.resets_in = 4000
+    assert not selves.must_leave(["n1", "n2"], 11, guarded=True)
+
+
+SLOW = RingTiming(token=30, consensus=36)
+
+
+def test_the_wait_includes_the_time_that_the_target_needs_to_notice_the_split():
+    bus = cluster(*NAMES)
+    bus.cores["n1"].set_timing(SLOW, bus.at())
+    bus.kill("n3")
+    seconds, outcome = waited(bus)
+    assert seconds > 30 + 36 + 4 + 5 and outcome == ("0", "0")
+
+
+def test_former_timeouts_count_until_an_isolated_node_has_run_through_them():
+    fencing, fast = SelfFencing("n1", {}), RingTiming(token=0.3, consensus=0.36)
+    fencing.waiting_ms = 10_000
+    fencing.set_timing(SLOW, 0)
+    for now in (1000, 1060):
+        fencing.set_timing(fast, now)
+        assert fencing.seconds("n3") > 66
+    fencing.set_timing(fast, 1100)
+    assert fencing.seconds("n3") < 15
+
+
+def test_a_target_that_stays_in_the_membership_is_not_reported_as_fenced():
+    """Its fencer has died, so it never gets the order, and it keeps feeding its watchdog."""
+    bus = cluster(*NAMES)
+    bus.cores["n1"].set_membership(NAMES)
+    bus.kill("n3")
+    assert waited(bus)[1] != ("0", "0")
+
+
+def test_a_partition_without_quorum_cannot_fence_by_watchdog():
+    bus = cluster(*NAMES)
+    bus.kill("n2")
+    bus.kill("n3")
+    bus.cores["n1"].set_membership(["n1"], quorate=False)
+    assert waited(bus)[1] != ("0", "0")
+
+
+@pytest.mark.parametrize(("members", "quorate"), [(NAMES, True), (("n1",), False)])
+def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(members, quorate):
+    bus = cluster(*NAMES)
+    fencer, client = bus.cores["n1"], bus.client("n1")
+    fencer.set_membership(members, quorate=quorate)
+    bus.kill("n3")
+    bus.fence(client, "n3", "reboot")
+    bus.run(12)
+    excluded = bus.now
+    bus.apply("n1", fencer.set_membership(["n1", "n2"]))
+    bus.run()
+    assert bus.now - excluded == pytest.approx(14, abs=0.1) and status(bus.result(client)) == ("0", "0")
+
+
+def test_a_pacemaker_node_is_assumed_to_have_our_watchdog_timeout():
+    fencing = SelfFencing("n1", {"n3": None})
+    fencing.waiting_ms, fencing.resets_in = 10_000, 30_000
+    assert fencing.seconds("n3") >= 60
+
+
+@pytest.mark.parametrize(("before", "booted"), [("a@boot1", True), ("a@boot2", False), ("a", True)])
+def test_a_restart_of_hashelld_is_not_a_reset(before, booted):
+    assert Process("b@boot2").has_rebooted_since(before) == booted

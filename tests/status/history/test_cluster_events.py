@@ -1,0 +1,61 @@
+"""What logs come down to."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.status.history.cluster_events import merge_cluster_events
+from hashell.status.history.logtext import LogLine
+from hashell.status.history.names import Names
+
+NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power"}))
+FORMED = "membership[4] NOTICE: A new membership (1.9) was formed. Members "
+
+
+def told(*lines: tuple[float, str, str]) -> list[str]:
+    return [one.text for one in merge_cluster_events([LogLine(*line) for line in lines], NAMES)]
+
+
+@pytest.mark.parametrize(
+    ("text", "wanted"),
+    [
+        ("crmd[7] NOTICE: result of web_start_0 on node1: rc=0 status=0", "web started on node1"),
+        ("crmd[7] WARNING: result of web_start_0 on node1: rc=5 status=0",
+         "web FAILED on node1: start says Not installed"),
+        ("crmd[7] WARNING: result of web_monitor_10000 on node1: rc=7 status=0",
+         "web FAILED on node1: monitor says Not running"),
+        ("crmd[7] NOTICE: result of web_monitor_10000 on node1: rc=0 status=0", ""),
+        ("crmd[7] NOTICE: result of web_monitor_0 on node1: rc=7 status=0", ""),
+        ("crmd[7] NOTICE: result of power_start_0 on node1: rc=0 status=0", ""),
+        ("pacemaker-controld[1]: notice: Result of stop operation for web on node1: OK", "web stopped on node1"),
+        ("pacemaker-controld[1]: notice: Result of monitor operation for web on node1: Not running",
+         "web FAILED on node1: monitor says Not running"),
+        ("pacemaker-controld[1]: notice: Result of probe operation for web on node1: Not running", ""),
+        ("stonithd[5] NOTICE: reboot of node3 by node2 for crmd.7 succeeded", "node3 was fenced by node2"),
+        ("pacemaker-fenced[5]: notice: Operation 'off' targeting node3 by a human for stonith_admin.7@node1: OK",
+         "node3 was confirmed by hand to be down"),
+        (FORMED + "joined: 1", "node1 started"),
+        (FORMED + "joined: 2 3", ""),
+        (FORMED + "left: 2", "node2 left"),
+        ("crmd[7] NOTICE: quorum lost", "no quorum: services stop"),
+    ],
+)  # fmt: skip
+def test_a_line_in_words(text: str, wanted: str) -> None:
+    assert told((100.0, "node1", text)) == [wanted] * bool(wanted)
+
+
+def test_a_loss_is_told_once_and_is_no_leave() -> None:
+    lines = [
+        (100.0 + late, node, text)
+        for late, node in ((0.0, "node1"), (0.1, "node2"))
+        for text in (FORMED + "left: 3", "membership[4] NOTICE: Failed to receive the leave message. failed: 3")
+    ]
+    assert told(*lines) == ["node3 was lost"]
+
+
+def test_a_service_that_starts_stops_and_starts_again_is_told_thrice() -> None:
+    text = "crmd[7] NOTICE: result of web_{}_0 on node1: rc=0 status=0"
+    lines = [
+        (100.0 + when, "node1", text.format(task)) for when, task in enumerate(("start", "start", "stop", "start"))
+    ]
+    assert told(*lines) == ["web started on node1", "web stopped on node1", "web started on node1"]

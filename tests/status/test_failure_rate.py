@@ -1,0 +1,92 @@
+"""How quickly something fails again and again, and where its administrator reads on."""
+
+from __future__ import annotations
+
+import bz2
+import os
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.client.source import LiveSource
+from hashell.settings import NodeSettings
+from hashell.status.board.build import build_board
+from hashell.status.board.problems import problems_of
+from hashell.status.failure_rate import PERIOD, FailureRateTracker
+from tests.stack.pengine.cibs import cib, entry, primitive, ran, state
+
+NOW = 1_700_000_000
+
+
+def crashed(count: int, when: int, klass: str = "ocf", params: str = "", reason: str = "") -> etree._Element:
+    """A cluster in which web has died so often, the last time then."""
+    failure = entry("web", "monitor", rc=7, interval=10000).replace('"0:7;1:1:7:', '"0:7;1:1:0:')
+    failure = failure.replace("1:1:7:", "1:1:0:").replace("web_monitor_10000", "web_last_failure_0", 1)
+    failure = failure.replace("call-id", f'exit-reason="{reason}" last-rc-change="{when}" call-id', 1)
+    history = ran("web", more=failure if count else "")
+    attrs = {"fail-count-web#monitor_10000": str(count)} if count else {}
+    root = etree.fromstring(cib(primitive("web"), states=state(1, history, attrs=attrs) + state(2)))
+    web = root.find("configuration//primitive")
+    if klass != "ocf":
+        web.attrib.pop("provider")
+        web.attrib.update({"class": klass, "type": "nginx"})
+    for name, value in (pair.split("=") for pair in params.split()):
+        block = etree.SubElement(web, "instance_attributes", id="i")
+        etree.SubElement(block, "nvpair", id=name, name=name, value=value)
+    return root
+
+
+def source(folder: Path) -> LiveSource:
+    return LiveSource(NodeSettings(state_dir=folder))
+
+
+def told(pace: FailureRateTracker, root: etree._Element, now: float) -> str:
+    (problem,) = (each for each in problems_of(pace.told(build_board(root, now=now), now)) if each.subject == "web")
+    return problem.what
+
+
+def test_a_monitor_that_has_looked_on_tells_how_quickly(tmp_path: Path) -> None:
+    pace = FailureRateTracker(source(tmp_path))
+    pace.told(build_board(crashed(0, 0), now=NOW), NOW)
+    assert told(pace, crashed(1, NOW + 10), NOW + 11) == "web died on n1"
+    assert told(pace, crashed(4, NOW + 40), NOW + 41) == "web died 4 times in 30 s on n1"
+    assert told(pace, crashed(7, NOW + 550), NOW + 551) == "web died 7 times in 9 min on n1"
+    assert told(pace, crashed(8, NOW + 30 + PERIOD), NOW + 45 + PERIOD) == "web died 2 times in 80 s on n1"
+    assert told(pace, crashed(2, NOW + 700), NOW + 701) == "web died 2 times on n1", "somebody has cleaned up"
+
+
+def test_a_new_dc_that_has_no_history_for_a_moment_does_not_begin_the_count_anew(tmp_path: Path) -> None:
+    pace = FailureRateTracker(source(tmp_path))
+    assert told(pace, crashed(1, NOW + 10), NOW + 11) == "web died on n1"
+    assert told(pace, crashed(17, NOW + 90), NOW + 91) == "web died 17 times in 80 s on n1"
+    pace.told(build_board(crashed(0, 0), now=NOW + 92), NOW + 92)
+    assert told(pace, crashed(17, NOW + 90), NOW + 93) == "web died 17 times in 80 s on n1"
+    assert told(pace, crashed(18, NOW + 95), NOW + 96) == "web died 18 times in 85 s on n1"
+
+
+def test_who_looks_for_the_first_time_learns_it_from_what_the_dc_has_saved(tmp_path: Path) -> None:
+    settings = source(tmp_path).settings
+    settings.pengine_dir.mkdir(parents=True)
+    for number, (count, ago) in enumerate([(3, 4000), (0, 500), (0, 300), (1, 240), (2, 200), (5, 100)]):
+        saved = settings.pengine_dir / f"pe-input-{number}.bz2"
+        saved.write_bytes(bz2.compress(etree.tostring(crashed(count, NOW - ago))))
+        os.utime(saved, (NOW - ago, NOW - ago))
+    assert told(FailureRateTracker(source(tmp_path)), crashed(7, NOW), NOW) == "web died 7 times in 4 min on n1"
+
+
+@pytest.mark.parametrize(
+    ("given", "read"),
+    [
+        ({"klass": "systemd"}, "its log: journalctl -u nginx"),
+        ({"params": "logfile=/srv/web.log"}, "its log: /srv/web.log"),
+        ({"params": "logfile=/srv/web.log errlogfile=/srv/errors"}, "its log: /srv/errors"),
+        ({}, "`history resource web` shows what was logged"),
+        ({"reason": "failed: signal SIGKILL; see: journalctl -u nginx.service", "klass": "systemd"}, ""),
+    ],
+)
+def test_a_failure_leads_to_its_cause(given: dict[str, str], read: str) -> None:
+    (problem,) = (each for each in problems_of(build_board(crashed(2, NOW, **given), now=NOW)) if each.subject == "web")
+    reason = f": {given['reason']}" if "reason" in given else ""
+    expected = f"web died 2 times on n1{reason}{f'; {read}' if read else ''}; `resource cleanup web` once the cause"
+    assert problem.text.startswith(expected)

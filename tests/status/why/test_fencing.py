@@ -1,0 +1,142 @@
+"""Why a node was fenced, out of what the fencer remembers and what was kept of that time."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from hashell.client.fencing import FencingEvent
+from hashell.model.text.xml_format import parse
+from hashell.status.board.snapshot import snapshot_of
+from hashell.status.history.records import Records, stored_records
+from hashell.status.history.replay import Replay
+from hashell.status.why.details import build_fencing_details, build_node_details
+from hashell.status.why.fencing import describe_fencing
+from hashell.tui.panes.detail_pane import DetailRequest
+from hashell.tui.rows.tab_rows import fencing_rows
+from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
+from tests.status.why.situations import FENCE
+
+WHEN = 1_798_047_926  #: 2026-12-23 17:45:26 UTC
+FENCED = FencingEvent("n1", "reboot", "success", "n2", "n2", "crmd.5", WHEN)
+LOG = """\
+2026-12-23 17:45:15,851 n2 crmd[5] NOTICE: requesting fencing (reboot) of n1
+2026-12-23 17:45:26,848 n2 stonithd[3] NOTICE: reboot of n1 by n2 for crmd.5@n2 succeeded
+"""
+
+
+@pytest.fixture
+def records(tmp_path: Path) -> Iterator[Records]:
+    """What n2 kept: the question on which the fencing was decided, and its log."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "UTC")
+        time.tzset()
+        question = cib(
+            primitive("web") + primitive("db") + FENCE + f'<clone id="everywhere">{primitive("copy")}</clone>',
+            '<rsc_location id="home" rsc="db" node="n2" score="-INFINITY"/>',
+            states=state(1, ran("web"), ran("db"), ran("fence"), ran("copy"), online=False) + state(2, ran("copy")),
+            config=options(stonith_enabled="true"),
+        )
+        folder = tmp_path / "n2"
+        (folder / "pengine").mkdir(parents=True)
+        (folder / "pengine" / "pe-warn-7").write_text(question)
+        (folder / "hashell.log").write_text(LOG)
+        for path in folder.rglob("*"):
+            os.utime(path, (WHEN - 10, WHEN - 10))
+        yield stored_records(tmp_path)
+    time.tzset()
+
+
+def test_it_is_told_who_asked_what_was_seen_what_became_of_the_services_and_how_long_it_took(records: Records) -> None:
+    assert describe_fencing(FENCED, records) == [
+        "the cluster itself asked for it: n2 led it then",
+        "before that, this had been seen: peer is no longer part of the cluster",
+        "the cluster sent web to n2",
+        "db ran there and had nowhere to go",
+        "from the request to its end it took 11.0 s",
+    ]
+
+
+def test_who_leads_a_clone_instead_is_told_and_the_log_is_that_of_the_fencing(records: Records) -> None:
+    folder = records.places[0][2][0].parent
+    disk = clone("disks", primitive("disk"), promotable="true")
+    question = cib(
+        disk + FENCE,
+        states=state(1, ran("disk", "promote"), online=False, attrs={"master-disk": "10"})
+        + state(2, ran("disk"), ran("fence"), attrs={"master-disk": "5"}),
+        config=options(stonith_enabled="true"),
+    )
+    (folder / "pengine" / "pe-warn-7").write_text(question)
+    lines = ["Dec 23 17:45:23.000 n2 pacemaker-based [3] (node_left) \tnotice: n1 state is now lost"]
+    for second in range(30, 60):
+        start = f"Dec 23 17:45:{second}.000 n2 pacemaker-based [3]"
+        lines += [f'{start} (cib_perform_op) \tinfo: ++ <node_state uname="n1"/>', f"{start} (x) \tnotice: n1 is back"]
+    (folder / "pacemaker.log").write_text("\n".join(lines))
+    for path in folder.rglob("pe-*"):
+        os.utime(path, (WHEN - 10, WHEN - 10))
+    os.utime(folder / "pacemaker.log", (WHEN + 60, WHEN + 60))
+    kept = stored_records(folder.parent)
+    assert "disk was then to be promoted on n2" in describe_fencing(FENCED, kept)
+    _, (_, told) = build_fencing_details(FENCED, kept, Replay(kept).log_lines).sections
+    assert "n1 state is now lost" in "".join(told) and "requesting fencing" in "".join(told)
+    assert not any("<node_state" in line for line in told)
+
+
+def test_without_records_the_fencer_s_memory_is_told() -> None:
+    by_hand = FencingEvent("n1", "off", "failed", "", "n2", "stonith_admin.7", WHEN, "no such plug")
+    story = build_fencing_details(by_hand)
+    assert story.title == "Why could n1 not be fenced?"
+    assert "no such plug" in story.text() and "somebody on n2 asked for it, with stonith_admin" in story.text()
+
+
+def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> None:
+    told = describe_fencing(replace(FENCED, client="stonith_admin.7"), records)
+    assert "somebody on" in told[0] and not any("had been seen" in line for line in told)
+
+
+@pytest.mark.parametrize(("result", "when"), [("failed", WHEN), ("pending", 0)])
+def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
+    records: Records, result: str, when: int
+) -> None:
+    told = describe_fencing(replace(FENCED, state=result, when=when), records)
+    assert "web had to wait for it, to go to n2" in told
+    assert not any("sent" in line or "it took" in line for line in told)
+
+
+def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> None:
+    def loss(minute: int, fenced: str, up: str) -> str:
+        said = (
+            ("15,000", f"membership[9] NOTICE: A new membership (1.{minute}) was formed. Members left: 1"),
+            ("15,000", "membership[9] NOTICE: Failed to receive the leave message. failed: 1"),
+            ("16,000", "crmd[5] NOTICE: requesting fencing (reboot) of n1"),
+            (fenced, "stonithd[3] NOTICE: reboot of n1 by n2 for crmd.5@n2 succeeded"),
+            (up, "crmd[5] NOTICE: result of web_start_0 on n2: rc=0 status=0"),
+            ("50,000", "crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        )
+        return "".join(f"2026-12-23 17:{minute}:{second} n2 {text}\n" for second, text in said)
+
+    log = records.places[0][2][0].parent / "hashell.log"
+    log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
+    os.utime(log, (WHEN + 300, WHEN + 300))
+    told = describe_fencing(FENCED, stored_records(log.parent.parent))
+    assert "services were up again: web on n2 after 20.0 s" in told
+    assert "from the request to its end it took 10.0 s" in told
+
+
+def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> None:
+    events = (replace(FENCED, when=WHEN - 3600), FENCED, replace(FENCED, action="on", when=WHEN + 60))
+    shot = snapshot_of(parse(cib(FENCE)), events, when=WHEN + 90)
+    answer = dict(build_node_details(shot, "n1", records=records).sections)["Why was n1 fenced?"]
+    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *describe_fencing(FENCED, records)]
+
+
+@pytest.mark.parametrize("tab", ["board", "fencing"])
+def test_a_cursor_that_only_rests_there_has_no_log_read(records: Records, tab: str) -> None:
+    shot = snapshot_of(parse(cib(primitive("web"), states=state(1) + state(2)).encode()), (FENCED,), when=WHEN)
+    told = "\n".join(DetailRequest(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
+    assert "peer is no longer part of the cluster" in told and "it took" not in told

@@ -1,0 +1,54 @@
+"""When the pane below the board tells its story anew."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.lightclass import replace
+from hashell.status.board.snapshot import snapshot_of
+from hashell.tui.panes.detail_pane import DetailRequest
+from hashell.tui.rows.tab_rows import fencing_rows
+from hashell.tui.widgets.grid import Row
+from tests.status.clusters import cluster
+from tests.tui.stage import FENCING, NOW
+
+ROW = Row("db", (("db", ""),), "resource", "db")
+
+
+@pytest.mark.parametrize(
+    ("path", "name", "value", "same"),
+    [
+        ("status/node_state[@id='2']//nvpair[@name='master-disk']", "value", "5", False),
+        (".", "epoch", "8", False),
+        (".", "num_updates", "99", True),
+    ],
+)
+def test_a_story_is_told_anew_when_the_cluster_may_decide_otherwise(
+    path: str, name: str, value: str, same: bool
+) -> None:
+    before, after = cluster(), cluster()
+    changed = after.find(path) if path != "." else after
+    assert isinstance(changed, etree._Element)
+    changed.set(name, value)
+    one, other = (DetailRequest(snapshot_of(cib, when=1_700_001_000.0), ROW, names=("db",)) for cib in (before, after))
+    assert other.is_like(one) is same
+
+
+def test_the_story_of_a_node_is_told_anew_when_services_come_or_go() -> None:
+    row = Row("nodes", (("(nodes)", ""),), "node")
+    one, other = (DetailRequest(snapshot_of(cluster(web_on=on), when=NOW), row, "node1", ("node1",)) for on in (1, 2))
+    assert one.answer() != other.answer() and not other.is_like(one)
+
+
+def test_below_a_fencing_stands_why_it_was_done() -> None:
+    shot = snapshot_of(cluster(), FENCING, when=NOW)
+    (row,) = fencing_rows(shot.board)
+    told = DetailRequest(shot, row, tab="fencing").answer()
+    assert told[2] == "Why was node3 fenced?" and "  somebody on node1 asked for it, with stonith_admin" in told
+
+
+@pytest.mark.parametrize(("client", "reason"), [("crmd.7", "the cluster decided it"), ("tool", "somebody asked")])
+def test_no_fencing_stands_without_a_reason(client: str, reason: str) -> None:
+    (row,) = fencing_rows(snapshot_of(cluster(), (replace(FENCING[0], client=client),), when=NOW).board)
+    assert row.cells[-1][0].startswith(reason)

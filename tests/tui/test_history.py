@@ -1,0 +1,66 @@
+"""The history view over a report: filled at once and then by its process, filtered, explained and compared."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hashell.status.history.replay import replay_in
+from hashell.tui.history.history_screen import PastView
+from hashell.tui.history.loader import HistoryLoader
+from hashell.tui.screens.text_pages import Page
+from tests.tui.pastfolder import past_folder
+from tests.tui.screen import lines
+from tests.tui.stage import Stage, press, until
+
+
+def shown(app: object) -> str:
+    return "\n".join(lines(app))  # type: ignore[arg-type]
+
+
+async def test_the_history_is_read_while_it_is_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    seen, read = asyncio.Event(), HistoryLoader.run
+
+    async def slowly(historian: HistoryLoader, *asked: Any) -> None:
+        await seen.wait()
+        await read(historian, *asked)
+
+    monkeypatch.setattr(HistoryLoader, "run", slowly)
+    stage = Stage(replay=replay_in(past_folder(tmp_path, time.time())))
+    async with stage.open() as (app, pilot):
+        await press(pilot, "H")
+        await until(pilot, lambda: "reading …" in shown(app))
+        seen.set()
+        await press(pilot, "down", "up")
+        await until(pilot, lambda: "db FAILED on node2" in shown(app) and "stonith-enabled=true" in shown(app))
+        await until(pilot, lambda: "Enter reads more" in shown(app))
+        assert "node3 was lost" in shown(app) and "50 min" in shown(app)
+
+        await press(pilot, "slash", *"fencing", "enter")
+        await until(pilot, lambda: "FILTER: fencing" in shown(app))
+        assert "was fenced by node2" in shown(app) and "FAILED" not in shown(app)
+        await press(pilot, "down", "enter")
+        await until(pilot, lambda: isinstance(app.screen, Page) and "reboot of node3 by node2" in shown(app))
+        await press(pilot, "escape", "escape")
+        await until(pilot, lambda: "FAILED" in shown(app))
+
+        await press(pilot, "d")
+        assert "◆" in shown(app)
+        await press(pilot, "home", "d")
+        await until(pilot, lambda: isinstance(app.screen, Page) and "node3: offline → online" in shown(app))
+        await press(pilot, "escape", "escape")
+        await until(pilot, lambda: not isinstance(app.screen, PastView))
+
+
+async def test_what_lies_before_is_read_when_somebody_asks(tmp_path: Path) -> None:
+    stage = Stage(replay=replay_in(past_folder(tmp_path, time.time())))
+    async with stage.open() as (app, pilot):
+        await press(pilot, "H")
+        await until(pilot, lambda: "Enter reads more" in shown(app))
+        assert "25 h" not in shown(app)
+        await press(pilot, "end", "enter")
+        await until(pilot, lambda: "db started on node2" in shown(app) and "25 h" in shown(app))

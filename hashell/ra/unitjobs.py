@@ -82,7 +82,10 @@ class UnitJobs:
         if journal.setting and unit.endswith(".service"):
             outcome = await self._property(path, "Result", f"{_SERVICE}.Service")
             if outcome in ("exit-code", "signal", "core-dump"):
-                reason = f"failed: {_describe_exit(outcome, journal.status)} in {await self._name_command(path, journal.setting)}"
+                reason = (
+                    f"failed: {_describe_exit(outcome, journal.status)} in "
+                    f"{await self._name_command(path, journal.setting)}"
+                )
         elif dependency := await self._find_failed_dependency(path):
             reason = f"{unit} requires {dependency}, which has failed"
             journal = await read_journal(self._journalctl, dependency, since)

@@ -185,7 +185,7 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
 
     monkeypatch.setattr(cluster_join.node, "start", refuse)
     with pytest.raises(HashellError, match="no start"):
-        cluster_join._start(cast("Running", None), found, lambda _: None)
+        cluster_join._start(cast("LocalCluster", None), found, lambda _: None)
     assert read == ([contact] if state == "dead" else [])
     assert set(contact.written.values()) == ({str(found.text).encode()} if read else set())
 

@@ -30,7 +30,8 @@ def replace_references(constraint: Element, old: str, new: str) -> bool:
 
 
 def merge_references(constraint: Element, name: str) -> bool:
-    """Merge repeated references to `name` after `replace_references`, and return whether the constraint still has an effect.
+    """Merge repeated references to `name` after `replace_references`, and return whether the constraint still has an
+    effect.
 
     Repetitions stay if merging would lose a dependency, as in the order `web disk web`, which the commit then refuses.
     """

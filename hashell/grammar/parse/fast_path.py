@@ -1,8 +1,8 @@
 """Fast parser for simple statements that consist only of ids and name=value words.
 
 Most statements are of this kind, and are parsed here about 100 times faster than by pyparsing. For rules, scores,
-references, explicit ids and invalid input, `parse_simple_statement` returns None, and the full grammar parses the statement and reports
-any error. A test verifies that both parsers produce the same element.
+references, explicit ids and invalid input, `parse_simple_statement` returns None, and the full grammar parses the
+statement and reports any error. A test verifies that both parsers produce the same element.
 """
 
 from __future__ import annotations

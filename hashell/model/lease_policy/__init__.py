@@ -4,8 +4,9 @@ An isolated node stops sending from its virtual IPs when its lease expires, and 
 may then restart elsewhere if a second copy is harmless: it is reached through a virtual IP, and writes only to its own
 host. Such a service is *covered* by the lease. The rules are:
 
-- A *chain* is a set of resources tied by groups and mandatory constraints (`hashell/model/lease_policy/chains.py`). It is covered entirely or not
-  at all: an address without its database is useless, and an NFS client would conclude that its files are gone.
+- A *chain* is a set of resources tied by groups and mandatory constraints (`hashell/model/lease_policy/chains.py`). It
+  is covered entirely or not at all: an address without its database is useless, and an NFS client would conclude that
+  its files are gone.
 - A chain is covered if it has a virtual IP and all its other resources are known to be stateless (`agents.py`).
   Storage, databases, promotable resources, containers and unknown agents wait for fencing, because the cluster cannot
   see whether they write to a shared disk.

@@ -2,8 +2,8 @@ r"""Linear-time matching of regular expressions that come from users, CIBs and m
 
 Python's `re` can backtrack almost indefinitely, so it is used only for built-in patterns. RE2 does not backtrack, but
 its syntax differs from Pacemaker's: POSIX extended expressions with glibc extensions and longest-match semantics.
-`compile_posix` translates those, with two limits: back references (`(a)\1`) are rejected, and `\<` and `\>` match any word
-boundary.
+`compile_posix` translates those, with two limits: back references (`(a)\1`) are rejected, and `\<` and `\>` match any
+word boundary.
 """
 
 from __future__ import annotations

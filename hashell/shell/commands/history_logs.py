@@ -135,7 +135,10 @@ def describe_period(found: Records) -> str:
 
 
 def format_period(start: float, end: float) -> str:
-    return f"from {format_local_time(start) if start else 'the beginning'} to {format_local_time(end) if end != float('inf') else 'now'}"
+    return (
+        f"from {format_local_time(start) if start else 'the beginning'} to "
+        f"{format_local_time(end) if end != float('inf') else 'now'}"
+    )
 
 
 def refresh(session: Session, words: list[str]) -> None:

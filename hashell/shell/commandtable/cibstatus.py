@@ -28,7 +28,8 @@ def cibstatus_level() -> Level:
         Command("save", "cib.cibstatus:save", "save the configuration and simulated status to a file",
                 (Argument("FILE|shadow:NAME", "files", optional=True),), "save [FILE|shadow:NAME]",
                 example="node node2 offline\nsave state.xml", crmsh="same"),
-        Command("origin", "cib.cibstatus:origin", "show where the status was loaded from", (), "origin", example="origin",
+        Command("origin", "cib.cibstatus:origin", "show where the status was loaded from", (), "origin",
+                example="origin",
                 crmsh="same"),
         Command("show", "cib.cibstatus:show",
             "show the simulated status", (Argument("changed", "", ("changed",), optional=True),),
@@ -55,7 +56,8 @@ def cibstatus_level() -> Level:
         Command("run", "cib.cibstatus:run", "show the actions of the next transition", (_SHOWN,),
                 "run [nograph] [v…] [scores] [utilization]", example="run scores",
                 crmsh="better: prints text instead of a graph"),
-        Command("simulate", "cib.cibstatus:simulate", "simulate the transition and show the resulting status", (_SHOWN,),
+        Command("simulate", "cib.cibstatus:simulate", "simulate the transition and show the resulting status",
+                (_SHOWN,),
                 "simulate [nograph] [v…] [scores] [utilization]", example="node node2 offline\nsimulate", crmsh="same"),
     ), help=
         "The simulated status lasts until the session ends; `load live` resets it. `run` and `simulate` use\nthe "

@@ -64,7 +64,8 @@ def corosync_level() -> Level:
                 "list this node or\nlists a node that the local file lacks. `hashell -F corosync push` copies it "
                 "anyway.",
                 example="push", needs="cluster", crmsh="better: refuses to push an outdated file", changes_hosts=True),
-        Command("pull", "cluster.corosync_conf:pull", "copy corosync.conf from another node", (Argument("NODE", "nodes"),),
+        Command("pull", "cluster.corosync_conf:pull", "copy corosync.conf from another node", (Argument("NODE",
+                "nodes"),),
                 "pull NODE", example="pull node2", needs="cluster", crmsh="same", changes_hosts=True),
         Command("diff", "cluster.corosync_conf:diff", "compare corosync.conf on all nodes", (_NODES,),
                 "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same", options=(CHECKSUM,)),

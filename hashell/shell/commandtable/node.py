@@ -28,20 +28,23 @@ def _attribute(name: str, handler: str, what: str, example: str, needs: str = ""
 
 def node_level() -> Level:
     return Level("node", "put nodes on standby, fence them, set their attributes", (
-        Command("show", "node.control:show", "show nodes and their attributes", (_NODE,), "show [NODE]", ("list", "status"),
+        Command("show", "node.control:show", "show nodes and their attributes", (_NODE,), "show [NODE]", ("list",
+                "status"),
                 tells=True, example="show node1", crmsh="same"),
         Command("standby", "node.control:standby", "move all resources off nodes", (_NODES,),
                 "standby [-y] [--all|NODE…] [reboot|forever]\n\nThe default is the local node. `online` ends "
                 "standby. Asks for confirmation if resources would stop\nbecause no other node can run them.",
                 changes=True, edits=True, example="standby node2", confirmed=True,
                 crmsh="better: asks before causing an outage", options=(_ALL,)),
-        Command("online", "node.control:online", "take nodes out of standby", (_NODES,), "online [--all|NODE…]", changes=True,
+        Command("online", "node.control:online", "take nodes out of standby", (_NODES,), "online [--all|NODE…]",
+                changes=True,
                 edits=True, example="online node2", crmsh="same", options=(_ALL,)),
         Command("maintenance", "node.control:maintenance", "put nodes in maintenance mode", (_NODES,),
                 "maintenance [NODE…]\n\nThe cluster stops managing the node's resources until `ready`. If the node "
                 "is lost meanwhile, it is\nstill fenced, and its resources start elsewhere.",
                 edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
-        Command("ready", "node.control:ready", "take nodes out of maintenance mode", (_NODES,), "ready [NODE…]", changes=True,
+        Command("ready", "node.control:ready", "take nodes out of maintenance mode", (_NODES,), "ready [NODE…]",
+                changes=True,
                 edits=True, example="ready node1", crmsh="same", options=(_ALL,)),
         Command("fence", "node.control:fence", "fence a node", (_ONE,),
                 "fence [-y] NODE\n\nAsks for confirmation, then reboots or isolates the node through its fence "
@@ -58,7 +61,8 @@ def node_level() -> Level:
                 confirmed=True, crmsh="same"),
         Command("server", "node.control:server", "show the network addresses of nodes", (_NODES,), "server [NODE…]",
                 tells=True, example="server", needs="cluster", crmsh="same"),
-        Command("delete", "node.control:delete", "delete a decommissioned node from the CIB", (_ONE,), _DELETE, ("remove",),
+        Command("delete", "node.control:delete", "delete a decommissioned node from the CIB", (_ONE,), _DELETE,
+                ("remove",),
                 changes=True, example="delete node3", crmsh="same", options=(_TRACES,)),
         _attribute("attribute", "node.control:attribute", "a permanent attribute of a node",
                    example="attribute node1 set rack 7", crmsh="same"),

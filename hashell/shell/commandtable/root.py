@@ -39,13 +39,15 @@ def root_level() -> Level:
                     "unchanged. --check only lists the\nfiles that would change, and --diff only shows the changes. "
                     "Use - for standard input.",
                     example="fmt --diff web.crm", crmsh="new", options=_FORMAT, strict=True),
-            Command("from-keepalived", "toplevel.keepalived:translate", "convert keepalived.conf to cluster configuration",
+            Command("from-keepalived", "toplevel.keepalived:translate",
+                    "convert keepalived.conf to cluster configuration",
                     (Argument("[NODE=]FILE", "files", repeat=True),),
                     "from-keepalived [NODE=]FILE…\n\nPrints statements for `configure load update`. Give each "
                     "node's file, as in node1=FILE, to turn the\npriorities into location preferences. Unsupported "
                     "settings are reported with their line and an\nalternative. Use - for standard input.",
                     example="from-keepalived node1=keepalived.conf", crmsh="new"),
-            Command("report", "history.report:report", "collect configuration, state, logs and scheduler inputs in a file",
+            Command("report", "history.report:report",
+                    "collect configuration, state, logs and scheduler inputs in a file",
                     (_WORDS,), REPORT_HELP, example="report -f 2H trouble", needs="cluster", crmsh="same",
                     options=REPORT_OPTIONS, strict=True),
             Command("completion", "programs:completion", "print the completion script for your login shell",

@@ -19,7 +19,8 @@ def script_level() -> Level:
         Command("show", "script.wizards:show", "describe a wizard and its parameters",
                 (_SCRIPT, Argument("all", "", ("all",), optional=True)), "show SCRIPT", ("info", "describe"),
                 example="show web-server", crmsh="same"),
-        Command("verify", "script.wizards:verify", "preview a wizard's configuration without applying it", (_SCRIPT, _VALUES),
+        Command("verify", "script.wizards:verify", "preview a wizard's configuration without applying it", (_SCRIPT,
+                _VALUES),
                 "verify SCRIPT NAME=VALUE…",
                 example="verify virtual-ip id=web-ip ip=192.0.2.7",
                 crmsh="better: also shows what the cluster would do"),
@@ -50,7 +51,8 @@ def template_level() -> Level:
                 "list [templates|configs]\n\n`templates` lists only the wizards, and `configs` only the saved "
                 "templates.",
                 example="list", crmsh="same"),
-        Command("show", "configure.template:show", "show the statements that a template generates", (chosen,), "show [NAME]",
+        Command("show", "configure.template:show", "show the statements that a template generates", (chosen,),
+                "show [NAME]",
                 example="show kept", crmsh="same"),
         Command("load", "configure.template:load", "select the current template and show its values", (chosen,),
                 "load [NAME]\n\n`show`, `edit` and `apply` then default to this template. Without NAME, clears the "

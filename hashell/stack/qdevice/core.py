@@ -95,7 +95,9 @@ class CastVote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class RunHeuristics(Effect):
-    """Run the heuristics commands, cancelling any earlier run, then call the core's `heuristics_finished` with `number`."""
+    """Run the heuristics commands, cancelling any earlier run, then call the core's `heuristics_finished` with
+    `number`.
+    """
 
     number: int
     seconds: float

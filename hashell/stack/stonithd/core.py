@@ -8,9 +8,9 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
   the owner receives too. Only then do clients get their replies and notifications.
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
-Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those that we
-own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers. `InputContext` brings
-time, an unused id and a random number into each input.
+Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those
+that we own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers.
+`InputContext` brings time, an unused id and a random number into each input.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The life cycle of fencing operations, from a client's request to the replies. Pure.
 
-`coordinator.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation on the
-owner's broadcast. Duplicate requests wait for the result of the operation in progress.
+`coordinator.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation
+on the owner's broadcast. Duplicate requests wait for the result of the operation in progress.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The state that a fencer keeps for an operation it owns, and the messages that delegate and finish it. Pure.
 
-An operation is querying (not `started`), executing (`peer` set), then ended (dropped by the caller). `coordinator.py` and
-`watchdog_wait.py` advance it.
+An operation is querying (not `started`), executing (`peer` set), then ended (dropped by the caller). `coordinator.py`
+and `watchdog_wait.py` advance it.
 """
 
 from __future__ import annotations

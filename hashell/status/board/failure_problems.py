@@ -41,7 +41,10 @@ def describe_frequency(failures: Sequence[FailureView]) -> str:
     """Return a frequency such as ` 7 times in 10 min`, or "" for a single failure."""
     count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
     if lately > 1:
-        return f" {lately} times in {format_span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
+        return (
+            f" {lately} times in "
+            f"{format_span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
+        )
     return f" {count} times" if count > 1 else ""
 
 

@@ -39,7 +39,10 @@ def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
         if lack.cause:
             yield _describe_cause(lack, names)
         elif not device:
-            what = f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never fail over"
+            what = (
+                f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never "
+                "fail over"
+            )
             yield Problem(what, "help Fencing", "; {} explains how to set it up")
         elif lack.barred:
             what = f"{abbreviate_names(names)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}"
@@ -71,7 +74,10 @@ def report_failed_devices(board: Board) -> Iterator[Problem]:
         if failed not in told:
             nodes.setdefault(failed, []).append(name)
     for (device, why), names in nodes.items():
-        what = f"fencing of {abbreviate_names(names)} may fail, as {device} is not running ({why}); in that case, {FENCING_GAP_EFFECT}"
+        what = (
+            f"fencing of {abbreviate_names(names)} may fail, as {device} is not running ({why}); in that case, "
+            f"{FENCING_GAP_EFFECT}"
+        )
         advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
         yield Problem(what, f"configure edit {device}", advice, "resource", device)
 

@@ -76,7 +76,10 @@ def _tickets(board: Board) -> Iterator[Problem]:
         waiting.setdefault(view.ticket, []).append(view.id)
     for ticket, names in waiting.items():
         rests = ticket in board.resting_tickets
-        what = f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: {_describe_waiting(names)} for it"
+        what = (
+            f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: "
+            f"{_describe_waiting(names)} for it"
+        )
         remedy = f"site ticket {'activate' if rests else 'grant'} {ticket}"
         yield Problem(what, remedy, "; {} changes that", "resource", names[0], down=True)
 

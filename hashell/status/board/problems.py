@@ -148,7 +148,10 @@ def _without_quorum(board: Board) -> Problem:
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
-        what = f"this partition has no quorum{here}; {abbreviate_names(board.unseen)} may be running resources: check there first"
+        what = (
+            f"this partition has no quorum{here}; {abbreviate_names(board.unseen)} may be running resources: check "
+            "there first"
+        )
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
         alone = "" if board.unseen else ", and `help Quorum` explains how to continue without it"

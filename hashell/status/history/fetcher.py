@@ -204,8 +204,8 @@ class _Stream:
         return taken
 
     def skip_to(self, mark: bytes) -> bool:
-        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_ReadTimeout` on
-        timeout.
+        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_ReadTimeout`
+        on timeout.
         """
         while mark not in self._buffer:
             if not self._more():

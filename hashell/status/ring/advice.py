@@ -86,7 +86,10 @@ def _check_failed_joins(view: RingView) -> str:
     name = view.shut_out[0]
     down = [link for link in view.links if not link.connected and view.name(link.node) == name]
     if down:
-        return f"{CANNOT_JOIN.format(name)}; {_describe_link(view, down[0])} is down: check the cabling and that firewalls allow UDP"
+        return (
+            f"{CANNOT_JOIN.format(name)}; {_describe_link(view, down[0])} is down: check the cabling and that "
+            "firewalls allow UDP"
+        )
     return f"{CANNOT_JOIN.format(name)}; `hashell corosync status` on each of them shows which link is down"
 
 
@@ -110,7 +113,10 @@ def _check_packet_loss(view: RingView) -> str:
     lossy = [link for link in view.links if link.loss is not None and link.loss > _LOSSY]
     if lossy:
         worst = max(lossy, key=lambda link: link.loss or 0.0)
-        return f"{_describe_link(view, worst)} loses {100 * (worst.loss or 0):.0f} % of its packets: check cable and switch"
+        return (
+            f"{_describe_link(view, worst)} loses {100 * (worst.loss or 0):.0f} % of its packets: check cable and "
+            "switch"
+        )
     if view.sent > 1000 and view.retransmitted > view.sent * _LOSSY:
         return f"{view.retransmitted} messages were retransmitted: the cluster network is losing packets"
     return ""

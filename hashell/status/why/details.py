@@ -173,7 +173,8 @@ def build_node_details(
     story.add(
         "Fencing",
         [
-            f"{format_local_time(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, requested by "
+            f"{format_local_time(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, requested "
+            "by "
             f"{f.client}@{f.origin}{': ' + f.reason if f.reason else ''}"
             for f in events
         ],

@@ -117,7 +117,10 @@ class DraftWorker:
             return None
         others = [name for name in found.whose if name != describe_user()]
         whose = "The draft" if others else "Your draft"
-        said = f"{whose} from the last session{f' (by {format_name_list(others)})' if others else ''} was restored; ^Z discards it"
+        said = (
+            f"{whose} from the last session{f' (by {format_name_list(others)})' if others else ''} was restored; "
+            "^Z discards it"
+        )
         return said + (
             f". Others have since changed {', '.join(found.lost)}; their version is kept" if found.lost else ""
         )

@@ -100,7 +100,8 @@ def test_what_is_reached_through_an_address_and_keeps_nothing_is_covered(text: s
         *((f"{IP}\nprimitive disk {agent}\ngroup site ip disk\nrsc_defaults fencing-lease=yes", *DISKS)
           for agent in ("systemd:postgresql-16", "systemd:mariadb@a", "systemd:srv.mount", "VirtualDomain")),
         (f"{IP} network_namespace=far meta fencing-lease=yes", ObstacleReason.NAMESPACE, "ip"),
-        ("rsc_template t IPaddr2 params network_namespace=far\nprimitive ip @t params ip=::2", ObstacleReason.NAMESPACE, "ip"),
+        ("rsc_template t IPaddr2 params network_namespace=far\nprimitive ip @t params ip=::2",
+         ObstacleReason.NAMESPACE, "ip"),
         (f"rsc_template t Filesystem\nprimitive disk @t\n{IP}\ngroup site ip disk", *DISKS),
     ],
 )  # fmt: skip

@@ -108,7 +108,8 @@ def _fencing_event(element: etree._Element) -> AlertEvent:
     client = element.get("st_clientname") or "<unknown>"
     desc = (
         f"Operation {action} of {target} by {element.get('st_delegate') or '<no-one>'} for "
-        f"{client}@{element.get('st_origin', '')}: {describe_agent_result(rc, status)}{f' ({reason})' if reason else ''} "
+        f"{client}@{element.get('st_origin', '')}: "
+        f"{describe_agent_result(rc, status)}{f' ({reason})' if reason else ''} "
         f"(ref={element.get('st_remote_op', '')})"
     )
     return AlertEvent(FENCING, {"node": target, "task": "st_notify_fence", "desc": desc, "rc": str(rc)})

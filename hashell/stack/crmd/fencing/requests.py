@@ -233,8 +233,8 @@ class Fencing:
 
         A node with active resources continues only if all peers know that it is back; exiting then would cause a
         fencing loop. Pacemaker controllers never know that. But a Pacemaker DC delays starts for a pending node, so a
-        joined node rejoins (`compat/rejoin_after_fencing.py`): exiting would leave its resources running while they start
-        elsewhere.
+        joined node rejoins (`compat/rejoin_after_fencing.py`): exiting would leave its resources running while they
+        start elsewhere.
 
         `younger` means that this controller may have started after the request.
         """

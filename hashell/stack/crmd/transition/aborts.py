@@ -1,7 +1,7 @@
 """Analysis of CIB changes for their effect on the running transition (docs/reference/daemons.md 3.9).
 
-`analyze_diff` lists a patchset's operation results and deleted history entries in order, up to the first change that aborts
-the transition.
+`analyze_diff` lists a patchset's operation results and deleted history entries in order, up to the first change that
+aborts the transition.
 """
 
 from __future__ import annotations

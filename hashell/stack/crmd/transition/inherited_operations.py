@@ -1,4 +1,5 @@
-"""Stops, migrations and role changes that were in flight when their node joined (`model.operation.find_unfinished_operations`).
+"""Stops, migrations and role changes that were in flight when their node joined
+(`model.operation.find_unfinished_operations`).
 
 The DC holds back the actions of that resource on that node, and those that depend on it (`dependents.py`). The
 operation's result triggers a new transition.

@@ -20,8 +20,8 @@ def find_premature_stops(
 ) -> list[Action]:
     """Return the stops and demotions that only prepare held actions or other moves of healthy resources.
 
-    Holding them delays no recovery and leaves no surplus instance active. `failed` is the result of `find_failed_resources` for the
-    graph's input.
+    Holding them delays no recovery and leaves no surplus instance active. `failed` is the result of
+    `find_failed_resources` for the graph's input.
     """
     late = find_reachable((action.id for action in held), graph.followers())
     before = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}

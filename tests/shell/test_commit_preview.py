@@ -8,7 +8,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from runningcib import let_run
 
 from hashell.client.diagnostics import Warned
 from hashell.grammar.lines import logical_lines
@@ -18,6 +17,7 @@ from hashell.shell.execute import run_line
 from hashell.shell.session import Session
 from hashell.status.ring.lease import LeaseView
 from tests.hashellcommand import Hashell
+from tests.shell.runningcib import let_run
 from tests.stack.crmd.remote.remotecluster import cluster
 
 Type = Callable[[str], ExitCode]

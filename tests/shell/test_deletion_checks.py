@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from runningcib import let_run
 
 from tests.hashellcommand import Hashell
+from tests.shell.runningcib import let_run
 
 SETUP = """\
 primitive d ocf:pacemaker:Dummy

@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from walk import prepare
 
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from tests.hashellcommand import CIB, Hashell
 from tests.lab.harness.examples import WALK, machine_examples
+from tests.shell.walk import prepare
 from tools.pages.man import man_pages
 from tools.pages.manual import page
 

@@ -11,12 +11,12 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from walk import SETUP
 
 from hashell.cli import main
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import iter_unique_levels
 from tests.hashellcommand import Result
+from tests.shell.walk import SETUP
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)

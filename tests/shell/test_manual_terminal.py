@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from walk import prepare
 
 from hashell.cli import main
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import iter_unique_levels
 from tests.hashellcommand import CIB
+from tests.shell.walk import prepare
 from tests.terminal import Terminal
 
 EXAMPLES = {

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 from lxml import etree
-from runningcib import let_run
 
 from tests.hashellcommand import Hashell
+from tests.shell.runningcib import let_run
 
 PRIMITIVE = "primitive p ocf:pacemaker:Dummy op monitor interval=10s\n"
 BAN = "location off p -inf: node1\n"

@@ -6,7 +6,8 @@ import json
 from pathlib import Path
 
 import pytest
-from test_live_tools import cluster, run  # noqa: F401
+
+from tests.shell.test_live_tools import cluster, run  # noqa: F401
 
 #: p runs on node2 only as long as that node has its attribute.
 BASE = """\

@@ -8,13 +8,13 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from runningcib import let_run
 
 from hashell.client.file import CibFile
 from hashell.model.text.xml_format import pretty
 from hashell.shell.session import Session
 from hashell.status.board.views import Board, NodeView
 from tests.hashellcommand import Hashell
+from tests.shell.runningcib import let_run
 from tests.status.clusters import cluster
 
 SETUP = "primitive a ocf:pacemaker:Dummy\nprimitive s ocf:pacemaker:Stateful\nclone c s\n"

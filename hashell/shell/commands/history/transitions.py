@@ -44,7 +44,8 @@ def peinputs(session: Session, words: list[str]) -> None:
         )
         end = format_local_time(log[-1].when).split()[1] if ended else "--:--:--"
         session.out(
-            f"{format_local_time(one.when)} {end} {one.name:<14} {' '.join(who)} {' '.join(tags(log, one.name))}".rstrip()
+            f"{format_local_time(one.when)} {end} {one.name:<14} "
+            f"{' '.join(who)} {' '.join(tags(log, one.name))}".rstrip()
         )
 
 

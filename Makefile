@@ -10,7 +10,7 @@ BUILDS := $(VENV)/.builds
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
 .PHONY: lock demo test test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
-    soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted setup clean help
+    soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model setup clean help
 
 setup: $(STAMP)
 
@@ -106,6 +106,10 @@ simulation-ring: setup
 # progress. It takes a night; one of a hundred blows, others each time: HASHELL_SHARE=100 HASHELL_SEED=7 make fuzz
 fuzz: setup
 	@$(BIN)/python -m tests.adversary --share $${HASHELL_SHARE:-1} --seed $${HASHELL_SEED:-1} $(HASHELL_PARTS)
+
+# Model checking with Spin: see docs/internals/models.md. One model: HASHELL_PARTS=merge
+model:
+	@$(PYTHON) -m tests.spin $(HASHELL_PARTS)
 
 lab: setup
 	$(PYTEST) -v --timeout=900 tests/lab

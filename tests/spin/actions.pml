@@ -1,0 +1,196 @@
+/* Actions and fencing (hashell.stack.crmd.transition and hashell.stack.crmd.fencing; rules R3 and R4).
+ *
+ * Properties: at most one node is promoted or changing its role, and a node recorded as down is neither.
+ *
+ * Two nodes can host a promotable resource. The DC runs on other nodes, always has quorum, and may move the primary at
+ * any time. docs/internals/models.md explains the WITHOUT_ switches.
+ */
+
+#define NODES 2
+#define FAULTS 3
+#define self _pid
+#define other (1 - _pid)
+
+mtype = { unpromoted, promoted, unknown };
+mtype = { none, promote, demote };
+mtype = { pending, joined, lost, down };
+mtype = { idle, requested, executed };
+
+/* The nodes. */
+mtype role[NODES] = unpromoted, operation[NODES] = none;
+bool is_connected[NODES] = true, has_history[NODES] = true;
+
+/* Messages in flight. A token is reduced to whether it still matches. */
+mtype action[NODES] = none;
+bool has_stale_promotion[NODES];  /* from a DC that has been replaced */
+mtype fencing[NODES] = idle;
+bool is_fencing_stale[NODES];     /* the DC has since met a later incarnation of the target */
+
+/* The DC. */
+mtype state[NODES] = joined, known_role[NODES] = unpromoted;
+bool is_in_flight[NODES], is_inherited[NODES], is_leaving[NODES];
+byte faults;
+
+#define IS_ACTIVE(n) (role[n] == promoted || operation[n] != none)
+#define IS_READY(n) (state[n] == joined && !is_in_flight[n])
+#define IS_SERVING(n) (state[n] == joined && is_connected[n])
+
+#if defined(WITHOUT_FENCING)
+#define IS_IGNORED(n) (state[n] == lost)
+#elif defined(WITHOUT_PENDING_WAIT)
+#define IS_IGNORED(n) (state[n] == pending)
+#elif defined(WITHOUT_PROBE_WAIT)
+#define IS_IGNORED(n) (IS_READY(n) && known_role[n] == unknown)
+#elif defined(WITHOUT_RESULT_WAIT)
+#define IS_IGNORED(n) (state[n] == joined && known_role[n] == unpromoted && !is_inherited[n])
+#else
+#define IS_IGNORED(n) false
+#endif
+#define IS_UNPROMOTED(n) (IS_READY(n) && known_role[n] == unpromoted)
+#define IS_HARMLESS(n) (state[n] == down || IS_UNPROMOTED(n) || IS_IGNORED(n))
+
+#ifdef WITHOUT_COMPLETED_SHUTDOWN
+#define HAS_SHUT_DOWN(n) is_leaving[n]
+#else
+#define HAS_SHUT_DOWN(n) (is_leaving[n] && IS_UNPROMOTED(n))
+#endif
+
+#ifdef WITHOUT_FENCING_TOKEN
+#define IS_FENCING_VALID(n) (state[n] == lost)
+#else
+#define IS_FENCING_VALID(n) (state[n] == lost && !is_fencing_stale[n])
+#endif
+
+inline set_state(n, new_state) {
+    state[n] = new_state;
+    action[n] = none;
+    known_role[n] = unknown;
+    is_in_flight[n] = false; is_inherited[n] = false; is_leaving[n] = false
+}
+
+inline send_action(task) {
+    action[self] = task;
+    is_in_flight[self] = true;
+    printf("the DC sends %e to node %d\n", task, self)
+}
+
+inline restart_join(n) {
+    has_stale_promotion[n] = has_stale_promotion[n] || action[n] == promote;
+    if
+    :: state[n] == joined -> set_state(n, pending)
+    :: else
+    fi
+}
+
+/* One node, its fence device, and the DC's decisions about it. */
+active [NODES] proctype node() {
+    do
+    /* Actions */
+    :: d_step { IS_UNPROMOTED(self) && !is_leaving[self] && IS_HARMLESS(other) -> send_action(promote) }
+    :: d_step { IS_READY(self) && known_role[self] == promoted -> send_action(demote) }
+    :: d_step {
+        IS_SERVING(self) && action[self] != none && operation[self] == none ->
+        operation[self] = action[self];
+        action[self] = none;
+        printf("node %d begins to %e\n", self, operation[self])
+    }
+    :: d_step {
+        IS_SERVING(self) && has_stale_promotion[self] && operation[self] == none ->
+#ifdef WITHOUT_ACTION_TOKEN
+        operation[self] = promote;
+#endif
+        has_stale_promotion[self] = false;
+        printf("node %d receives a promotion from the previous DC\n", self)
+    }
+    :: d_step {
+        operation[self] != none ->
+        role[self] = (operation[self] == promote -> promoted : unpromoted);
+        operation[self] = none;
+        printf("node %d is %e\n", self, role[self])
+    }
+    :: d_step {  /* The executor queues a probe behind a running operation. */
+        IS_SERVING(self) && (is_in_flight[self] || known_role[self] == unknown) &&
+        action[self] == none && operation[self] == none ->
+        known_role[self] = role[self];
+        has_history[self] = true; is_in_flight[self] = false; is_inherited[self] = false;
+        printf("the DC gets a result from node %d\n", self)
+    }
+#ifdef WITHOUT_UNBOUNDED_WAIT
+    :: d_step {
+        is_inherited[self] ->
+        is_in_flight[self] = false; is_inherited[self] = false;
+        printf("the DC stops waiting for the inherited operation of node %d\n", self)
+    }
+#endif
+
+    /* Membership */
+    :: d_step {
+        state[self] == pending && is_connected[self] ->
+        state[self] = joined;
+        known_role[self] = (has_history[self] -> role[self] : unknown);
+#ifndef WITHOUT_INHERITED_OPERATIONS
+        is_inherited[self] = has_history[self] && operation[self] != none;
+        is_in_flight[self] = is_inherited[self];
+#endif
+        printf("node %d joins\n", self)
+    }
+    :: d_step {
+        !is_connected[self] && (state[self] == joined || state[self] == pending) ->
+        set_state(self, (HAS_SHUT_DOWN(self) -> down : lost));
+        printf("the DC records node %d as %e\n", self, state[self])
+    }
+    :: d_step {
+        state[self] == lost || state[self] == down ->
+        is_connected[self] = true;
+        is_fencing_stale[self] = fencing[self] == executed;
+        set_state(self, pending);
+        printf("node %d returns\n", self)
+    }
+
+    /* Fencing. A device takes no token: it resets whichever incarnation is running. */
+    :: d_step { state[self] == lost && fencing[self] == idle -> fencing[self] = requested }
+    :: d_step {
+        fencing[self] == requested ->
+        fencing[self] = executed;
+        role[self] = unpromoted; operation[self] = none;
+        is_connected[self] = false; has_history[self] = false;
+        printf("the fence device resets node %d\n", self)
+    }
+    :: d_step {
+        fencing[self] == executed ->
+        state[self] = (IS_FENCING_VALID(self) -> down : state[self]);
+        fencing[self] = idle; is_fencing_stale[self] = false;
+        printf("the DC gets the fencing result of node %d\n", self)
+    }
+
+    /* Faults */
+    :: d_step {
+        faults < FAULTS && is_connected[self] ->
+        faults++; is_connected[self] = false;
+        printf("node %d is cut off\n", self)
+    }
+    :: d_step {
+        faults < FAULTS && IS_SERVING(self) ->
+        faults++; has_history[self] = false; set_state(self, pending);
+        printf("the controller of node %d restarts\n", self)
+    }
+    :: d_step {
+        faults < FAULTS && IS_SERVING(self) && !is_leaving[self] ->
+        faults++; is_leaving[self] = true;
+        printf("node %d requests a shutdown\n", self)
+    }
+    od
+}
+
+active proctype election() {
+    do
+    :: d_step { faults < FAULTS -> faults++; restart_join(0); restart_join(1); printf("a new DC is elected\n") }
+    od
+}
+
+active proctype properties() {
+    do
+    :: assert(!(IS_ACTIVE(0) && IS_ACTIVE(1)))
+    :: assert(!(state[0] == down && IS_ACTIVE(0)) && !(state[1] == down && IS_ACTIVE(1)))
+    od
+}

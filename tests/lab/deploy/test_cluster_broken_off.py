@@ -85,9 +85,9 @@ def test_a_machine_with_another_corosync_conf_is_named(hosts: list[Host]) -> Non
     """Half of the machines have the new name of the cluster, until it is given once more."""
     hosts[0].write(CONF, hosts[0].read(CONF).replace("cluster_name: office", "cluster_name: shop"))
     said = hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
-    assert "corosync.conf on node2 is not the one of this machine" in said, said
+    assert "corosync.conf on node2 differs from the local one" in said, said
     shell(hosts[0], "cluster", "rename", "shop")
-    assert "the nodes have one corosync.conf" in hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
+    assert "the nodes have the same corosync.conf" in hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
 
 
 def test_a_machine_that_was_removed_while_it_was_off_gives_its_files_to_nobody(hosts: list[Host]) -> None:

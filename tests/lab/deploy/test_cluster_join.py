@@ -60,8 +60,8 @@ def runs(host: Host) -> bool:
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (("-c", "node1"), "node1 is in no cluster"),
-        (("-c", "node2"), "node2 is this machine"),
+        (("-c", "node1"), "node1 is not in a cluster"),
+        (("-c", "node2"), "node2 is the local host"),
         (("-c", "nosuchhost"), "nosuchhost cannot be reached"),
         (("-c", "node9"), "node9 cannot be reached"),
     ],
@@ -80,8 +80,8 @@ def test_joining_what_is_no_cluster(hosts: list[Host], words: tuple[str, ...], m
         (("-i", "eth7"), "interface eth7 has no address"),
         (("-N", "node9"), "node9 cannot be reached"),
         (("-s", "/dev/sdz"), "apt-get install sbd fence-agents-sbd"),
-        (("-S",), "without a disk no sbd is needed"),
-        (("--qdevice-algo", "lms"), "without its server"),
+        (("-S",), "diskless fencing needs no sbd"),
+        (("--qdevice-algo", "lms"), "require a quorum server"),
         (("--qnetd-hostname", "node4", "--qdevice-algo", "best"), "is no algorithm"),
         (("--qnetd-hostname", "node4", "--qdevice-tls", "never"), "is no tls"),
         (("-A", "nonsense"), "is not an address"),
@@ -98,7 +98,7 @@ def test_init_and_join_make_a_cluster_of_three(hosts: list[Host], typist: Typist
     typist.type("cluster/init")
     assert "crm_feature_set" in hosts[1].run("cibadmin", "-Q").stdout
     told = typist.type("cluster/join")
-    assert "into cluster office of node1, node2:" in told and "node3 (192.0.2.13) joined cluster office" in told
+    assert "to cluster office of node1, node2:" in told and "node3 (192.0.2.13) joined cluster office" in told
     online(hosts[1], "node1", "node2", "node3")
     online(hosts[3], "node1", "node2", "node3")
     assert {key: votes(hosts[2])[key] for key in ("Expected votes", "Total votes", "Quorum")} == {
@@ -119,7 +119,7 @@ def test_a_node_that_joined_has_its_attributes(hosts: list[Host]) -> None:
 def test_the_same_again_changes_nothing(hosts: list[Host]) -> None:
     before = [host.read(CONF) for host in hosts[1:4]]
     again = shell(hosts[1], "cluster", "init", "-y", "-n", "office", "-i", "192.0.2.11")
-    assert "was made on this machine before" in again
+    assert "already exists on this host" in again
     assert "node3 is a node of cluster office already" in shell(hosts[3], "cluster", "join", "-c", "node1", "-y")
     assert [host.read(CONF) for host in hosts[1:4]] == before
     online(hosts[2], "node1", "node2", "node3")
@@ -130,7 +130,7 @@ def test_a_node_is_not_added_where_its_vote_would_cost_the_others_the_quorum(hos
     shell(hosts[3], "-y", "cluster", "stop")
     before = [host.read(CONF) for host in hosts[1:5]]
     told = shell(hosts[4], "cluster", "join", "-c", "node1", "-y", code=1)
-    assert "2 of 3 votes are there" in told and "the machines are as they were before" in told
+    assert "2 of 3 votes are present" in told and "all hosts are restored" in told
     assert [host.read(CONF) for host in hosts[1:5]] == before
     assert (votes(hosts[1])["Expected votes"], votes(hosts[1])["Quorum"]) == ("3", "2")
     shell(hosts[3], "cluster", "start")
@@ -138,7 +138,7 @@ def test_a_node_is_not_added_where_its_vote_would_cost_the_others_the_quorum(hos
 
 
 def test_a_cluster_is_not_left_or_replaced_by_the_way(hosts: list[Host]) -> None:
-    assert "a cluster runs on this machine, office" in shell(
+    assert "a cluster is already running on this host, office" in shell(
         hosts[1], "cluster", "init", "-y", "-n", "other", "-i", "192.0.2.11", code=1
     )
     assert "node1 is in cluster office, not in paris" in shell(
@@ -146,7 +146,7 @@ def test_a_cluster_is_not_left_or_replaced_by_the_way(hosts: list[Host]) -> None
     )
     shell(hosts[4], "cluster", "init", "-y", "-q", "-n", "single", "-i", "192.0.2.14")
     told = shell(hosts[4], "cluster", "join", "-c", "node1", "-y", code=1)
-    assert "this machine is in cluster single, and node1 in office" in told and "cluster remove -F node4" in told
+    assert "is in cluster single, but node1 is in office" in told and "cluster remove -F node4" in told
     shell(hosts[4], "-F", "cluster", "remove", "node4")
     assert not runs(hosts[4]) and not hosts[4].read(CONF)
 
@@ -184,7 +184,7 @@ def test_files_and_commands_everywhere(hosts: list[Host], typist: Typist) -> Non
 
 def test_a_node_has_its_turn_while_the_others_go_on(hosts: list[Host], typist: Typist) -> None:
     assert "node1 runs hashell" in typist.type("cluster/migrate")
-    assert "done, and all is well" in typist.type("cluster/upgrade")
+    assert "done, and the cluster is healthy" in typist.type("cluster/upgrade")
 
 
 def test_start_at_boot(hosts: list[Host], typist: Typist) -> None:
@@ -221,7 +221,7 @@ def test_a_node_that_runs_something_in_maintenance_is_not_removed(hosts: list[Ho
     shell(hosts[1], "-w", "resource", "move", "kept", "node3")
     shell(hosts[1], "resource", "maintenance", "kept", "on")
     for host in (hosts[1], hosts[3]):
-        assert "kept would go on running on node3" in shell(host, "-F", "cluster", "remove", "node3", code=1)
+        assert "kept would keep running on node3" in shell(host, "-F", "cluster", "remove", "node3", code=1)
     assert runs(hosts[3]) and "node3" in hosts[2].read(CONF)
     shell(hosts[1], "resource", "maintenance", "kept", "off")
     shell(hosts[1], "-w", "resource", "stop", "kept")
@@ -229,7 +229,7 @@ def test_a_node_that_runs_something_in_maintenance_is_not_removed(hosts: list[Ho
 
 
 def test_remove(hosts: list[Host], typist: Typist) -> None:
-    assert "this machine is among them" in shell(hosts[1], "cluster", "remove", "-y", "node1", code=1)
+    assert "include the local node" in shell(hosts[1], "cluster", "remove", "-y", "node1", code=1)
     typist.type("cluster/remove")
     online(hosts[1], "node1", "node2")
     assert "node3" not in hosts[2].read(CONF) and "two_node: 1" in hosts[2].read(CONF)
@@ -256,8 +256,8 @@ def test_a_node_that_was_removed_comes_back_with_its_attributes(hosts: list[Host
 
 
 def test_a_machine_outside_the_ring_runs_services(typist: Typist) -> None:
-    assert "node3 is a remote node, and online" in typist.type("cluster/add-remote")
-    assert "remote node node3 is out of the cluster" in typist.type("cluster/remove-remote")
+    assert "remote node node3 is online" in typist.type("cluster/add-remote")
+    assert "remote node node3 was removed from the cluster" in typist.type("cluster/remove-remote")
 
 
 def test_links(hosts: list[Host], typist: Typist) -> None:
@@ -296,14 +296,14 @@ def test_sites_and_their_arbitrator(hosts: list[Host], typist: Typist) -> None:
     shell(hosts[3], "cluster", "init", "-y", "-q", "-n", "rome", "-i", "192.0.2.13")
     shell(hosts[1], "cluster", "rename", "paris")
     sites = ("-s", "paris=192.0.2.10 rome=192.0.2.20")
-    assert "paris1 is in no geo cluster" in shell(hosts[3], "cluster", "geo_join", "-c", "paris1", *sites, code=1)
+    assert "paris1 is not in a geo cluster" in shell(hosts[3], "cluster", "geo_join", "-c", "paris1", *sites, code=1)
     typist.type("cluster/geo_init")
     assert hosts[1].read("/etc/booth/booth.conf") == hosts[2].read("/etc/booth/booth.conf") != ""
     key = hosts[1].run("sha256sum", "/etc/booth/authkey").stdout
     assert "part of a geo cluster already" in shell(hosts[1], "cluster", "geo_init", *sites, code=1)
     assert hosts[1].run("sha256sum", "/etc/booth/authkey").stdout == key
-    assert "rome1 is in no geo cluster" in shell(hosts[2], "cluster", "geo_init_arbitrator", "-c", "rome1", code=1)
-    assert "this machine is not the arbitrator" in shell(
+    assert "rome1 is not in a geo cluster" in shell(hosts[2], "cluster", "geo_init_arbitrator", "-c", "rome1", code=1)
+    assert "this host is not the arbitrator" in shell(
         hosts[3], "cluster", "geo_init_arbitrator", "-c", "paris1", code=1
     )
     typist.type("cluster/geo_join")

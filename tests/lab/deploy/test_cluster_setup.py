@@ -52,10 +52,10 @@ def test_geo_init_writes_what_the_ticket_manager_reads(host: Host) -> None:
 
 
 def test_health_says_whether_the_ring_is_encrypted(host: Host) -> None:
-    assert "ok      the ring is encrypted" in host.run("hashell", "cluster", "health").stdout
+    assert "ok      cluster traffic is encrypted" in host.run("hashell", "cluster", "health").stdout
     host.run("useradd", "-m", "-G", "haclient", "member", check=True)
     asked = host.run("runuser", "-u", "member", "--", "hashell", "cluster", "health")
-    assert "ok      the ring is encrypted" in asked.stdout, "the ring does not answer this user, its file does"
+    assert "ok      cluster traffic is encrypted" in asked.stdout, "the ring does not answer this user, its file does"
 
 
 def test_the_memory_of_the_ring_daemon_alone_is_locked(host: Host) -> None:
@@ -76,6 +76,6 @@ def test_an_open_ring_is_made_on_demand_and_named(lab: None) -> None:
     result = made.run("hashell", "cluster", "init", "-y", "-t", "udpu", "-i", f"{NET}.2", timeout=300)
     assert result.returncode == 0 and "has no encryption" in result.stderr, result.stderr
     health = made.run("hashell", "cluster", "health").stdout
-    assert "PROBLEM the ring is OPEN" in health and "help Encryption" in health
+    assert "PROBLEM cluster traffic is UNAUTHENTICATED" in health and "help Encryption" in health
     refused = made.run("hashell", "corosync", "link", "add", f"node2={NET}.2")
     assert refused.returncode == 1 and "has one link" in refused.stderr

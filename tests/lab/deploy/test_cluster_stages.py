@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from tests.lab.deploy.test_cluster_join import CONF, online, runs, shell
@@ -53,18 +55,30 @@ def test_a_machine_that_joins_lets_the_others_in(hosts: list[Host]) -> None:
     one, two = hosts
     assert one.run("ssh", "-o", "BatchMode=yes", "node2", "true").returncode == 255
     told = shell(two, "cluster", "join", "-c", "node1", "-y")
-    assert "let root of node2 and of node1 into each other's machines" in told
+    assert "ssh keys between node2 and node1" in told
     online(one, "node1", "node2")
     assert one.run("ssh", "-o", "BatchMode=yes", "node2", "true").returncode == 0
     assert enabled(two, "hashelld") == "enabled"
-    assert "let root" not in shell(two, "cluster", "join", "-c", "node1", "-y")
+    assert "ssh keys between" not in shell(two, "cluster", "join", "-c", "node1", "-y")
+
+
+def test_a_repeated_command_reports_no_change(hosts: list[Host]) -> None:
+    def has_changed(line: str) -> bool:
+        result = hosts[0].run("hashell", "-y", "--output-as=json", "cluster", *line.split(), check=True)
+        return bool(json.loads(result.stdout)["changed"])
+
+    hosts[0].run("sh", "-c", "echo text >/root/copied", check=True)
+    for line in ("disable --all", "enable --all", "copy /root/copied", "stop node2", "start --all"):
+        assert [has_changed(line), has_changed(line)] == [True, False], line
+    assert not has_changed("init ssh -N root@node2") and not has_changed("rename office")
+    online(hosts[0], "node1", "node2")
 
 
 def test_a_split_brain_heals(hosts: list[Host]) -> None:
     """The ways come back by themselves; -f, --split-brain-iptables and -l are words of crmsh's."""
     two = hosts[1]
     told = shell(two, "cluster", "crash_test", "--split-brain-iptables", "-f")
-    assert "for 30 s this machine does not reach" in told and "node1 " in told and "recovered after" in told
+    assert "this host is cut off from" in told and "node1 " in told and "recovered after" in told
     assert "unreachable" not in two.run("ip", "route").stdout
     online(two, "node1", "node2")
 

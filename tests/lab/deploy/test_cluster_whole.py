@@ -43,7 +43,7 @@ def test_a_cluster_is_made_of_all_machines_or_of_none(hosts: list[Host]) -> None
         assert message in shell(one, "cluster", "init", "-y", "-A", address, code=1)
     with broken(three):
         told = shell(one, "cluster", "init", "-y", "-N", "node2", "-N", "node3", code=1)
-    assert "node3: hashelld did not start" in told and "as they were before" in told
+    assert "node3: hashelld did not start" in told and "all hosts are restored" in told
     assert [host.read(CONF) for host in hosts] == before and not any(map(runs, hosts))
 
 
@@ -58,7 +58,7 @@ def test_two_that_join_at_once_both_get_in(hosts: list[Host]) -> None:
             pool.submit(shell, host, "cluster", "join", "-y", "-c", contact)
             for host, contact in ((hosts[2], "node1"), (hosts[3], "node2"))
         ]
-        assert sum("waiting for somebody else" in join.result() for join in joins) == 1
+        assert sum("waiting for another change" in join.result() for join in joins) == 1
     online(hosts[0], "node1", "node2", "node3", "node4")
     assert re.findall(r"nodeid: (\d)", hosts[1].read(CONF)) == ["1", "2", "3", "4"]
 
@@ -68,9 +68,11 @@ def test_a_join_that_fails_leaves_the_others_as_they_were(hosts: list[Host]) -> 
     shell(one, "cluster", "remove", "-y", "node4")
     before = one.read(CONF)
     four.run("ip", "addr", "add", "10.99.9.9/32", "dev", "lo", check=True)
-    assert "from 10.99.9.9 none of" in shell(four, "cluster", "join", "-y", "-c", "node1", "-i", "10.99.9.9", code=1)
+    assert "cannot reach any node on link" in shell(
+        four, "cluster", "join", "-y", "-c", "node1", "-i", "10.99.9.9", code=1
+    )
     with broken(four):
-        assert "as they were before" in shell(four, "cluster", "join", "-y", "-c", "node1", code=1)
+        assert "all hosts are restored" in shell(four, "cluster", "join", "-y", "-c", "node1", code=1)
     assert one.read(CONF) == two.read(CONF) == before and not four.read(CONF)
     online(two, "node1", "node2", "node3")
 

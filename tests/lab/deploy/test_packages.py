@@ -68,10 +68,10 @@ def test_who_keeps_the_former_release_is_told_how_to_go_on(site: PackagedLab) ->
     host = site.hosts[0]
     host.write("/etc/default/hashell", "HASHELL_ON_UPGRADE=keep\n")
     before = _processes(host)
-    assert "until you type: hashell cluster upgrade --restart" in apt(host, "upgrade")
+    assert "hashell cluster upgrade --restart" in apt(host, "upgrade")
     assert _processes(host) == before
     done = host.run("hashell", "cluster", "upgrade", "-y", "--restart", timeout=400)
-    assert done.returncode == 0 and "done, and all is well" in done.stdout + done.stderr
+    assert done.returncode == 0 and "done, and the cluster is healthy" in done.stdout + done.stderr
     assert _processes(host)["hashelld"] != before["hashelld"]
 
 
@@ -91,7 +91,7 @@ def test_a_host_gives_its_release_to_one_whose_copy_of_the_repository_is_old(sit
     site.wait_calm()
     assert NEXT in former.run("hashell", "--version").stdout
     assert _processes(former)["hashelld"] != before["hashelld"]
-    assert f"one release of hashell: {NEXT}" in newer.run("hashell", "cluster", "health", timeout=100).stdout
+    assert f"same release of hashell: {NEXT}" in newer.run("hashell", "cluster", "health", timeout=100).stdout
 
 
 def test_pacemaker_takes_a_node_and_nobody_minds_our_packages(site: PackagedLab) -> None:
@@ -101,7 +101,7 @@ def test_pacemaker_takes_a_node_and_nobody_minds_our_packages(site: PackagedLab)
     site.wait_calm()
     before = _processes(host)
     said = apt(host, "purge", "hashell", "hashelld")
-    assert "left as it is" in said and "/etc/corosync /var/lib/corosync /var/lib/pacemaker" in said
+    assert "not removed" in said and "/etc/corosync /var/lib/corosync /var/lib/pacemaker" in said
     assert not host.place("/var/log/hashell").exists() and not host.place("/usr/lib/hashell").exists()
     settings = host.run("find", "/etc", "-newer", "/etc/corosync/corosync.conf", "-name", "*hashell*").stdout.split()
     assert settings == ["/etc/apt/sources.list.d/hashell.list"]

@@ -112,7 +112,7 @@ def test_a_frozen_node_is_named_and_the_others_are_there(hosts: list[Host]) -> N
     peerlab.peerlab("freeze", "3")
     try:
         info = say(hosts[0], "history", "info")
-        assert "node3: no answer in 5 s" in info and "Nodes: node1 node2\n" in info and "Silent: node3" in info
+        assert "node3: no answer in 5 s" in info and "Nodes: node1 node2\n" in info and "Unreachable: node3" in info
         assert "node3: no answer in 5 s" in say(hosts[0], "report", "-Z", "-Q", "/root/two")
         missing = hosts[0].run("tar", "xzOf", "/root/two.tar.gz", "two/missing.txt", check=True).stdout
         assert missing == "node3: no answer in 5 s\n"

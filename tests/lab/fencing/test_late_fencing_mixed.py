@@ -47,7 +47,7 @@ class Lab:
     def answer(self) -> None:
         for host in self.theirs:
             host.place(HOLD).unlink()
-        wait_for("the news", lambda: "joining anew" in self.ours.read(LOG), 60)
+        wait_for("the news", lambda: "rejoining" in self.ours.read(LOG), 60)
         wait_for("all nodes", lambda: ONLINE in mon(self.theirs[0]), 60)
 
     def starts_elsewhere(self) -> int:

@@ -69,7 +69,7 @@ def test_a_disk_with_data_is_left_alone(hosts: list[Host]) -> None:
     ("disk", "message"),
     [
         ("/dev/own", "/dev/own is not the same disk on node1 and node2"),
-        ("/dev/null", "is no block device"),
+        ("/dev/null", "is not a block device"),
         ("/dev/disk1;/dev/disk2;/dev/disk3;/dev/own", "at most 3 devices"),
     ],
 )
@@ -131,8 +131,8 @@ def test_sbd_goes_and_comes_with_the_node(hosts: list[Host]) -> None:
     shell(hosts[1], "cluster", "stop", "node2")
     assert not active(hosts[2])
     refused = hosts[2].run("hashelld")
-    assert refused.returncode and "sbd does not run" in refused.stderr and not runs(hosts[2])
-    assert "node2: sbd does not run" in shell(hosts[1], "sbd", "status")
+    assert refused.returncode and "sbd is not running" in refused.stderr and not runs(hosts[2])
+    assert "node2: sbd is not running" in shell(hosts[1], "sbd", "status")
     shell(hosts[1], "cluster", "start", "node2")
     online(hosts[1], "node1", "node2", "node3")
     assert active(hosts[2])

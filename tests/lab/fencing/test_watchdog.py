@@ -213,7 +213,7 @@ class TestBesidePacemaker:
         hosts[0].run("crm_attribute", *OPTION, check=True)
         wait_for("the service elsewhere", lambda: holder(hosts[0]) not in ("", "node3"), 60)
         wait_for("our node has ended", lambda: not process(hosts[2], "hashelld"), 60)
-        assert "this node has to leave" in hosts[2].read("/var/log/hashell/hashell.log")
+        assert "this node must leave" in hosts[2].read("/var/log/hashell/hashell.log")
         online(hosts[0], "node1 node2")
 
 
@@ -275,9 +275,9 @@ class TestOneHasNone:
     def test_people_are_told(self, hosts: list[Host]) -> None:
         configure(hosts[0])
         wait_for("both armed", lambda: all(host.read("/run/hashell/watchdog") for host in hosts[:2]), 30)
-        said = "no watchdog resets node3: what runs there waits when the node is lost"
+        said = "no watchdog is active on node3"
         wait_for("status", lambda: said in status(hosts[0]), 60)
-        assert "/dev/watchdog cannot be kept" in hosts[2].read("/var/log/hashell/hashell.log")
+        assert "cannot feed /dev/watchdog" in hosts[2].read("/var/log/hashell/hashell.log")
 
     def test_it_is_never_taken_for_reset(self, hosts: list[Host]) -> None:
         """Also not by fencers that were all started after it was lost."""

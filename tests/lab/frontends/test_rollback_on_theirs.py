@@ -64,5 +64,5 @@ def test_the_last_configuration_is_what_crm_shows(shells: list[Shell]) -> None:
     wait_for("Pacemaker's end", lambda: shell.host.run("cibadmin", "-Q").returncode != 0)
     shown, theirs_ = shell.say("configure", "show", check=True), shell.host.run("crm", "configure", "show", check=True)
     assert shown.stdout == theirs_.stdout[theirs_.stdout.index("node 1") :]
-    assert "does not run here" in shown.stderr
+    assert "is not running here" in shown.stderr
     assert shell.say("configure", "property", "batch-limit=8").returncode == 102

@@ -51,7 +51,7 @@ def crm(shells: list[Shell], *words: str) -> None:
 def open_text(studio: Terminal, name: str) -> None:
     """The text of an object."""
     studio.press("/")
-    studio.until("Find anything")
+    studio.until("Find an object")
     studio.type(name)
     studio.press("Enter")
     studio.until(f"│ primitive {name}")
@@ -61,10 +61,10 @@ def open_text(studio: Terminal, name: str) -> None:
 
 def commit(studio: Terminal) -> None:
     studio.press("C-s")
-    studio.until("What is different", "y Commit")
+    studio.until("Configuration changes", "y Commit")
     studio.press("y")
     # What the other one did may arrive only after the review was read: then it is asked once more.
-    again = "Somebody else has changed"
+    again = "Another user has"
     if wait_for("an answer", lambda: next((words for words in (again, "done") if words in studio.screen), "")) == again:
         studio.press("y")
     studio.until("configuration", "done")
@@ -72,7 +72,7 @@ def commit(studio: Terminal) -> None:
 
 def test_what_is_drawn_here_runs_and_what_crm_changed_meanwhile_stays(shells: list[Shell], studio: Terminal) -> None:
     studio.press("a")
-    studio.until("What shall the cluster run?")
+    studio.until("What should the cluster run?")
     studio.type("as text")
     studio.press("Enter")
     studio.until("Enter Done")
@@ -88,7 +88,7 @@ def test_what_is_drawn_here_runs_and_what_crm_changed_meanwhile_stays(shells: li
 def test_both_work_on_the_same_service(shells: list[Shell], studio: Terminal) -> None:
     open_text(studio, "d3")
     crm(shells, "resource", "meta", "d3", "set", "priority", "5")
-    studio.until("somebody else has changed d3")
+    studio.until("another user has also changed d3")
     studio.type(" meta resource-stickiness=7")
     studio.press("Enter")
     studio.until("DRAFT 1 changed")
@@ -100,7 +100,7 @@ def test_both_work_on_the_same_service(shells: list[Shell], studio: Terminal) ->
 def test_the_other_one_deletes_what_is_edited(shells: list[Shell], studio: Terminal) -> None:
     open_text(studio, "d3")
     shells[1].host.run("cibadmin", "-D", "-X", '<primitive id="d3"/>', check=True)
-    studio.until("somebody else has deleted d3")
+    studio.until("another user has deleted d3")
     studio.type(" meta priority=6")
     studio.press("Enter")
     studio.until("m Mine")

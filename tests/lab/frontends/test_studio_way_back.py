@@ -63,7 +63,7 @@ def test_who_comes_back_by_another_node_can_keep_the_change(hosts: list[Host]) -
     with terminal(desk, MONITOR, "xterm") as first:
         first.until("(nodes)", "vip")
         first.press("a")
-        first.until("What shall the cluster run?")
+        first.until("What should the cluster run?")
         first.type("as text")
         first.press("Enter")
         first.until("Enter Done")

@@ -55,11 +55,11 @@ def test_changes_are_not_made_when_the_cib_manager_is_frozen(shell: Shell) -> No
 
 def test_a_dc_that_hangs_is_told_on_every_node(shells: list[Shell], shell: Shell) -> None:
     """`crm_mon` waits for an answer then, and the CIB shows a cluster in which all is well."""
-    assert "does not answer" not in shell.say("status", check=True).stdout
+    assert "is not responding" not in shell.say("status", check=True).stdout
     with shell.frozen("pacemaker-controld"):
         for each in shells:
-            assert f"the DC {shell.host.name} does not answer: nothing is decided" in each.say("status").stdout
-    wait_for("an answer again", lambda: "does not answer" not in shell.say("status").stdout)
+            assert f"the DC {shell.host.name} is not responding" in each.say("status").stdout
+    wait_for("an answer again", lambda: "is not responding" not in shell.say("status").stdout)
 
 
 def test_the_monitor_marks_what_it_shows_as_stale_and_recovers(shell: Shell) -> None:

@@ -97,12 +97,13 @@ def _compile(layer: Path, folder: Path) -> None:
     subprocess.run([str(PEERLAB), "tool", *words], cwd=layer, capture_output=True, check=False)
 
 
-@cache
 def library_layer(image: str = "") -> Path:
-    """A folder with our package and its libraries for the Python of an image (Debian 13 by default), laid over it.
+    """Return an overlay directory with hashell and its libraries for an image's Python (default: Debian 13)."""
+    return _build_library_layer(image)
 
-    Made once a run: hosts that are up look at the same files.
-    """
+
+@cache  # Rebuilding would remove the files under running hosts.
+def _build_library_layer(image: str) -> Path:
     version = min(p.name for p in (Path(image or _image()) / "usr/lib").glob("python3.[0-9]*"))
     layer = HOME / f"hashell-{version}"
     target = layer / HOST_LIB.lstrip("/")

@@ -98,7 +98,7 @@ def test_an_address_of_the_dc_is_started_once(hosts: list[Host], leases: bool) -
     standing order only where the lost node is known to be silent."""
     words = ("property", f"fencing-lease={'auto' if leases else 'no'}")
     hosts[0].run("hashell", "configure", *words, check=True)
-    said = {host.number: log(host).count("standing orders for the loss of") for host in hosts}
+    said = {host.number: log(host).count("failover plan for the loss of") for host in hosts}
     seconds, where, left = lose_dc(hosts)
     print(f"\nstarted after {seconds:.3f} s, {'by standing order' if leases else 'by the next DC'}")
     assert seconds < DEVICE
@@ -107,7 +107,7 @@ def test_an_address_of_the_dc_is_started_once(hosts: list[Host], leases: bool) -
     wait_for("rest", lambda: any("S_IDLE" in state(host) for host in left), 60)
     assert sorted(len(diary(host, "start")) for host in left) == [0, 1]
     assert [diary(host, "stop") for host in left] == [[], []]
-    ordered = [host for host in left if log(host).count("standing orders for the loss of") > said[host.number]]
+    ordered = [host for host in left if log(host).count("failover plan for the loss of") > said[host.number]]
     assert ordered == ([where] if leases else [])
     where.run("crm_resource", "--clear", "-r", "address", check=True)
     boot_ours(lost, 3, token=300)

@@ -28,7 +28,7 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
     with VisitedLab.up(Ring(), voters=(3,)) as lab:
         lab.wait_idle()
         one, two, voter = lab.hosts
-        assert "node3 only votes" in one.run("hashell", "node", "standby", "node3").stderr
+        assert "node3 is a voter" in one.run("hashell", "node", "standby", "node3").stderr
         assert "no quorum" not in one.run("hashell", "simulate", "--survive", "1").stdout
         voter.kill()
         wait_for("the voter missed", lambda: "Voter node3: OFFLINE" in one.run("hashell", "status").stdout, 60)
@@ -48,7 +48,7 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         wait_for("no quorum", lambda: "no quorum" in one.run("hashell", "status").stdout, 60)
         refused = one.run("hashell", "maintenance", "off")
         assert refused.returncode and "services would stop" in refused.stderr, refused.stderr
-        assert "to lift it: maintenance off" in one.run("hashell", "why", "ip").stdout
+        assert "to change this: maintenance off" in one.run("hashell", "why", "ip").stdout
         one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "true", check=True)
         wait_for("it to be written", lambda: '"maintenance"' in one.run("cibadmin", "-Q").stdout, 60)
         one.run("hashell", "maintenance", "off", check=True)
@@ -67,10 +67,10 @@ def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
         other = next(node for node in lab.nodes if node is not holder)
         other.run("hashell", "maintenance", "on", check=True)
         holder.run("hashell", "cluster", "stop", check=True)
-        wait_for("its end", lambda: "nobody knows what became of" in other.run("hashell", "status").stdout, 60)
+        wait_for("its end", lambda: ", and the state of" in other.run("hashell", "status").stdout, 60)
         other.run("hashell", "resource", "refresh", "ip", check=True)
-        assert "would run twice" in other.run("hashell", "resource", "refresh", "ip", holder.name).stderr
-        assert "would run twice" in other.run("hashell", "node", "delete", holder.name).stderr
+        assert "run twice" in other.run("hashell", "resource", "refresh", "ip", holder.name).stderr
+        assert "run twice" in other.run("hashell", "node", "delete", holder.name).stderr
         refused = other.run("hashell", "maintenance", "off")
         assert refused.returncode and f"{holder.name} would be fenced" in refused.stderr, refused.stderr
         other.run("hashell", "node", "maintenance", holder.name, check=True)
@@ -110,5 +110,5 @@ def test_a_server_that_only_the_voter_hears_is_not_called_stopped() -> None:
         lab.boot(one)
         for host, words in ((two, "status"), (two, "corosync status"), (voter, "cluster health")):
             said = partial(host.run, "hashell", *words.split())
-            wait_for(words, lambda said=said: "node1 runs, but gets into no ring" in said().stdout, 60)
+            wait_for(words, lambda said=said: "node1 is running but cannot join" in said().stdout, 60)
         assert lab.active() is two

@@ -37,10 +37,10 @@ def test_after_the_end_the_cluster_uses_all_that_hashell_can(site: OlderLab) -> 
     """Pass: until then `status` says to what the cluster keeps, and afterwards no older node could come back."""
     assert site.migrate("--to", "hashell").returncode == 0
     first = site.hosts[0]
-    assert "keeps to feature set 3.16" in first.run("hashell", "status").stdout
+    assert "feature set is held at 3.16" in first.run("hashell", "status").stdout
     done = first.run("hashell", "cluster", "migrate", "-y", "--finish", timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
     assert 'crm_feature_set="3.20.0"' in first.run("cibadmin", "-Q", check=True).stdout.splitlines()[0]
-    assert "keeps to feature set" not in first.run("hashell", "status").stdout
+    assert "feature set is held at" not in first.run("hashell", "status").stdout
     refused = first.run("hashell", "cluster", "migrate", "--check", "--to", "pacemaker")
-    assert refused.returncode == 1 and "too old for what the cluster uses" in refused.stderr
+    assert refused.returncode == 1 and "too old for the cluster" in refused.stderr

@@ -51,7 +51,7 @@ def active(hosts: list[RingHost]) -> RingHost | None:
 def test_corosync_is_found_by_itself(hosts: list[RingHost]) -> None:
     """Pass: no ring daemon of ours runs, and it was said which one is used."""
     for host in hosts:
-        assert "using the Corosync that runs here" in host.read("/var/log/hashelld.out")
+        assert "using the running Corosync" in host.read("/var/log/hashelld.out")
         assert "membership" not in host.run("sh", "-c", "cat /proc/[0-9]*/comm").stdout.replace("hashelld-member", "X")
         assert "corosync" in host.run("sh", "-c", "cat /proc/[0-9]*/comm").stdout
 

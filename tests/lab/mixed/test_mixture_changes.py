@@ -156,7 +156,7 @@ def _put_right(mixture: Mixture) -> int:
     said = "".join(host.read("/var/log/hashell/hashell.log") for host in mixture.of(OURS))
     old = {host.name for host in mixture.of(OLD)}
     differed = [name for name in re.findall(r"the CIB of (\w+) differs", said) if name not in old]
-    return len(differed) + (0 if old else said.count("takes the place of ours"))
+    return len(differed) + (0 if old else said.count("replaced the local CIB"))
 
 
 def changes_at_once(mixture: Mixture) -> None:

@@ -46,7 +46,7 @@ def lose_the_controller(dc: Host, ours: Host, params: str = "", slow: str = "pac
 def test_what_runs_there_is_stopped_though_the_dc_does_not_wait_for_its_probes(nodes: tuple[Host, Host]) -> None:
     dc, ours = nodes
     lose_the_controller(dc, ours)
-    wait_for("the end", lambda: "node has ended" in ours.read(_LOG))
+    wait_for("the end", lambda: "node stopped with" in ours.read(_LOG))
     assert not ours.run("sh", "-c", _FIND).stdout, ours.read(_LOG)[-4000:]
 
 
@@ -55,7 +55,7 @@ def test_the_dc_does_not_send_it_away_before_it_knows_what_runs_there(nodes: tup
     """If the node were lost after that, it would not be fenced."""
     dc, ours = nodes
     lose_the_controller(dc, ours, "params op_sleep=8", slow)
-    wait_for("the end", lambda: "node has ended" in ours.read(_LOG))
+    wait_for("the end", lambda: "node stopped with" in ours.read(_LOG))
     log = dc.read("/var/log/pacemaker/pacemaker.log")
     stopped = re.search(rf"Initiating stop operation db_stop_0 on {ours.name}", log)
     sent_away = re.search(rf"execute_cluster_action: Node {ours.name}\S* - expected state is now down|do_shutdown", log)

@@ -33,8 +33,7 @@ class Cluster(Mixture):
 
     def start(self, host: Host) -> None:
         if self.has_release and host.number == 3:
-            layer = peerlab.library_layer()
-            target = host.root / next(layer.rglob("hashell/settings.py")).parents[1].relative_to(layer)
+            target = host.root / peerlab.HOST_LIB.lstrip("/")
             unpack = 'rm -r "$2/hashell" && git archive "$1" hashell | tar -x -C "$2"'
             subprocess.run(["sh", "-c", unpack, "sh", RELEASE, str(target)], cwd=peerlab.REPO, check=True)
         super().start(host)

@@ -6,6 +6,7 @@ libfaketime, whose file says by how much the time of day they see is wrong. The 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -83,4 +84,4 @@ def test_a_clock_is_set_while_resources_start(cluster: ClockLab, role: str, step
     for name in cluster.resources:
         assert len(cluster.begun(name, "start", asked)) == 1, cluster.oracle.actions(asked)
     for host in cluster.hosts:
-        assert "was not answered in time" not in host.read("/var/log/hashell/hashell.log")
+        assert not re.search("CIB request .* timed out", host.read("/var/log/hashell/hashell.log"))

@@ -52,7 +52,7 @@ def remotes(host: Host) -> str:
         (("nosuchhost",), "nosuchhost cannot be reached"),
         (("node1",), "node1 is a member of the ring"),
         (("-n", "node1", "node2"), "node1 is a member of the ring"),
-        (("-p", "22", "node2"), "port 22 is in use by something else"),
+        (("-p", "22", "node2"), "port 22 is in use"),
     ],
 )
 def test_what_cannot_be_a_remote_node_changes_nothing(hosts: list[Host], words: tuple[str, ...], message: str) -> None:
@@ -63,7 +63,7 @@ def test_what_cannot_be_a_remote_node_changes_nothing(hosts: list[Host], words: 
 
 def test_a_machine_with_our_daemon_becomes_a_remote_node(hosts: list[Host]) -> None:
     told = shell(hosts[1], "cluster", "add-remote", "-y", "node2")
-    assert "make a key for remote nodes" in told and "node2 is a remote node, and online" in told
+    assert "key for remote nodes" in told and "remote node node2 is online" in told
     assert "fencing is disabled" in told
     assert remotes(hosts[1]) == "node2"
     assert "node2 is a remote node already" in shell(hosts[1], "cluster", "add-remote", "-y", "node2")
@@ -87,10 +87,10 @@ def test_a_machine_with_the_original_and_another_key_gets_the_right_one(hosts: l
     ("words", "told", "code"),
     [
         (("cluster", "status"), "this machine: remote node node2", 0),
-        (("cluster", "start"), "this machine is remote node node2; its daemon runs", 0),
-        (("cluster", "stop"), "type on a member: hashell resource stop node2", 1),
-        (("cluster", "join", "-y", "-c", "node1"), "type on a member: hashell cluster remove-remote node2", 1),
-        (("cluster", "remove-remote", "-y", "node2"), "type on a member: hashell cluster remove-remote node2", 1),
+        (("cluster", "start"), "this host is remote node node2; its daemon is running", 0),
+        (("cluster", "stop"), "member: hashell resource stop node2", 1),
+        (("cluster", "join", "-y", "-c", "node1"), "member: hashell cluster remove-remote node2", 1),
+        (("cluster", "remove-remote", "-y", "node2"), "member: hashell cluster remove-remote node2", 1),
     ],
 )
 def test_a_remote_node_knows_that_it_is_one(hosts: list[Host], words: tuple[str, ...], told: str, code: int) -> None:
@@ -102,7 +102,9 @@ def test_services_run_there_and_leave_before_the_node(hosts: list[Host]) -> None
     hosts[1].write("/root/webs.crm", CLONE)
     shell(hosts[1], "configure", "load", "update", "/root/webs.crm")
     wait_for("a service on each", lambda: "Started: [ node2 node3 ]" in shell(hosts[1], "status"))
-    assert "remote node node2 is out of the cluster" in shell(hosts[1], "cluster", "remove-remote", "-y", "node2")
+    assert "remote node node2 was removed from the cluster" in shell(
+        hosts[1], "cluster", "remove-remote", "-y", "node2"
+    )
     assert remotes(hosts[1]) == "node3"
     assert "node2" not in hosts[1].run("cibadmin", "-Q").stdout
     assert hosts[2].run("test", "-e", KEY).returncode
@@ -126,7 +128,7 @@ def test_a_node_that_nobody_reaches_keeps_its_services_to_itself(hosts: list[Hos
 
 def test_what_fails_half_way_is_taken_back(hosts: list[Host]) -> None:
     told = shell(hosts[1], "cluster", "add-remote", "-y", "-i", "192.0.2.99", "node2", code=1)
-    assert "nothing answers at 192.0.2.99, port 3121" in told and "taken back" in told
+    assert "cannot connect to 192.0.2.99, port 3121" in told and "rolled back" in told
     assert hosts[2].run("test", "-e", KEY).returncode
     assert hosts[2].run("systemctl", "is-enabled", "hashell-remoted").stdout.strip() == "disabled"
 

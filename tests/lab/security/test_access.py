@@ -197,7 +197,7 @@ def test_a_node_that_somebody_marks_to_stop(host: Host, request: pytest.FixtureR
         wait_for("another controller", lambda: controller(host) not in ("", before))
         return
     log = "/var/log/hashell/hashell.log"
-    wait_for("the mark removed", lambda: "marked to stop" in host.read(log))
+    wait_for("the mark removed", lambda: "did not request shutdown" in host.read(log))
     wait_for("no mark", lambda: "shutdown" not in host.run("cibadmin", "-Q", "-o", "status").stdout)
     host.run("crm_resource", "--wait", timeout=120, check=True)
     assert controller(host) == before

@@ -69,7 +69,7 @@ def test_our_answers(ours: Host, service: str) -> None:
     told = [line.partition("]")[2] for line in ours.read(LOG).splitlines()[logged:]]
     complaints = [line for line in told if line.startswith((" WARNING:", " ERROR:", " CRITICAL:"))]
     assert sorted(complaints) == sorted(set(complaints)), "each cause is told once"
-    assert not [line for line in told if "could not be handled" in line or "Traceback" in line]
+    assert not [line for line in told if "cannot handle" in line or "Traceback" in line]
 
 
 @pytest.fixture(scope="module", params=["theirs", "ours"])

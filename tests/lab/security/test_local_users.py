@@ -82,7 +82,7 @@ def test_commands_agree_on_a_node_whose_folder_is_gone(host: Host) -> None:
     try:
         assert "this machine: running" in host.run("hashell", "cluster", "status").stdout
         again = host.run("hashell", "cluster", "start")
-        assert again.returncode == 0 and "runs already" in again.stdout
+        assert again.returncode == 0 and "already running" in again.stdout
     finally:
         host.run("kill", "-CONT", pid, check=True)
     wait_for("the folder again", lambda: host.read("/run/hashell/hashelld.pid") == f"{pid}\n")

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from hashell.buildinfo import stamp_revision
 from tools import makevenv
-from tools.makevenv import Progress
+from tools.progress import Progress
 
 REPO = Path(__file__).resolve().parents[1]
 _BUILD = "import sys, setuptools.build_meta as b; print(getattr(b, 'build_' + sys.argv[1])(sys.argv[2]))"
@@ -52,7 +52,7 @@ def main() -> int:
         print(f"{wheel.relative_to(REPO)}: {wheel.stat().st_size / 1_000_000:.1f} MB", flush=True)
         progress = Progress("installing it in an empty environment")
         try:
-            failure = makevenv.make(folder / "venv", [str(wheel)], progress)
+            failure = makevenv.install(folder / "venv", [str(wheel)], progress)
         finally:
             progress.end()
         if failure:

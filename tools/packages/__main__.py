@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tools.makevenv import Progress
 from tools.packages import contents, debian, libraries, repository, rpm
 from tools.packages.contents import Release
 from tools.packages.libraries import BuildError
 from tools.packages.staging import stage
+from tools.progress import Progress
 
 REPO = Path(__file__).resolve().parents[2]
 WORK = REPO / "build/packages"  #: also caches wheels between builds
@@ -44,7 +44,7 @@ def main(argv: list[str] | None = None) -> int:
     try:
         with _alone():
             made = {release: _build(source, release, options.to, progress) for release in releases}
-            progress.doing("the repository")
+            progress.set_step("the repository")
             for_apt = {release: packages for release, packages in made.items() if release.is_debian}
             if for_apt:
                 repository.build(options.to / "apt", for_apt, options.key)
@@ -78,14 +78,14 @@ def _missing(releases: list[Release], key: str) -> list[str]:
 def _build(source: Path, release: Release, target: Path, progress: Progress) -> list[Path]:
     """Build all packages for one distribution and return their paths. Raise BuildError on failure."""
     work, version, packages = (WORK / release.name, contents.version(source), contents.packages(source))
-    progress.doing(f"{release.title}: fetching libraries")
+    progress.set_step(f"{release.title}: fetching libraries")
     found = libraries.fetch(source, release, work / "wheels")
-    progress.doing(f"{release.title}: staging files")
+    progress.set_step(f"{release.title}: staging files")
     stage(source, release, packages, found, work / "root")
     target.mkdir(parents=True, exist_ok=True)
     made = []
     for package in packages:
-        progress.doing(f"{release.title}: {package.name}")
+        progress.set_step(f"{release.title}: {package.name}")
         root = work / "root" / package.name
         if release.is_debian:
             made.append(debian.build(source, release, package, version, root, target, found))

@@ -1,0 +1,1 @@
+"""Build, documentation and lab tools for developers."""

@@ -9,17 +9,18 @@ BUILDS := $(VENV)/.builds
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: lock demo test test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
+.PHONY: lock demo test test-slow test-all test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
     soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model setup clean help
 
 setup: $(STAMP)
 
 help:
-	@echo 'make demo          a cluster to look at, in half a minute'
-	@echo 'make setup         .venv with hashell and what its developers need'
-	@echo 'make check test    what has to pass before a change is sent; CONTRIBUTING.md has the rest'
+	@echo 'make demo          start a local cluster and show a failover'
+	@echo 'make setup         create .venv with the development tools'
+	@echo 'make check test    lint, types and the fast tests'
+	@echo 'make test-all      also the UI, simulation and embedded cluster tests'
 	@echo 'make lab-smoke     clusters in Linux namespaces, with real Pacemaker nodes (root, Debian)'
-	@echo 'make lab-vm        fencing of virtual machines that share a disk (root, Debian)'
+	@echo 'make lab-vm        fencing and storage recipes on virtual machines (root, Debian)'
 
 # Several stamps: the demo needs only what runs hashell, and does not wait for the developers' tools.
 $(STAMP): EXTRA := dev
@@ -32,10 +33,10 @@ $(STAMP) $(RUNS) $(SITE) $(BUILDS): pyproject.toml constraints.txt
 	    { echo "hashell runs on Linux only; elsewhere, use it in a virtual machine or a container" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	    { echo "hashell needs Python 3.11 or newer; say which with: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 5; }
-	@$(PYTHON) tools/makevenv.py $(VENV) $(EXTRA)
+	@$(PYTHON) -m tools.makevenv $(VENV) $(EXTRA)
 	@touch $@
 
-# What has the tools has all that the demo needs, and is kept as it is.
+# Reuse the development environment if it exists.
 demo: $(if $(wildcard $(STAMP)),$(STAMP),$(RUNS))
 	@$(BIN)/hashell demo
 	@! test -t 1 || echo 'hashell is in $(BIN); to type it: export PATH=$$PWD/$(BIN):$$PATH'
@@ -45,7 +46,7 @@ lock:
 	uv pip compile -q --universal --python-version 3.11 --all-extras --no-annotate --custom-compile-command 'make lock' \
 	    $(UV_FLAGS) pyproject.toml -o constraints.txt
 
-# The pages and completions that are made of tables in the code. CI only compares them.
+# Regenerate reference pages, man pages and completions. The tests only compare them.
 pages: setup
 	@$(BIN)/python -m tools.pages
 
@@ -58,18 +59,21 @@ packages: $(if $(wildcard $(STAMP)),$(STAMP),$(BUILDS))
 wheel: $(if $(wildcard $(STAMP)),$(STAMP),$(BUILDS))
 	@$(BIN)/python -m tools.makewheel
 
-# The pages as a site, in build/site. It fails if a link leads nowhere, or if a browser would ask another host.
+# The HTML manual, in build/site. Broken links and assets from other hosts fail the build.
 site: $(SITE)
 	@$(BIN)/python -m tools.site
 
-# The moving picture of the README: a session on a cluster that is started for it. A test says when it is out of date.
+# Record the README's animation on an embedded cluster. A test detects when it is outdated.
 film: setup
 	@$(BIN)/python -m tests.tui.film
 
-test: setup
-	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/lab --ignore=tests/vm --ignore=tests/benchmarks
+# Four workers also suit two cores, because many tests wait for daemons.
+test: TIER := --tier=fast
+test-slow: TIER := --tier=slow
+test test-slow test-all: setup
+	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) $(PYTEST_FLAGS)
 
-# Tests with stalls and late threads: what fails once in a hundred runs fails here. Others: HASHELL_PARTS=tests/client
+# Expose rare races by stalling event loops and threads. For other tests: HASHELL_PARTS=tests/client
 stalls: setup
 	$(PYTEST) -q -p tests.stalls -n $${HASHELL_JOBS:-8} $(or $(HASHELL_PARTS),tests/tui)
 
@@ -79,7 +83,7 @@ check: setup
 	$(BIN)/mypy hashell
 	$(BIN)/lint-imports
 
-# A thousand clusters and as many rings. Portions of more, each of other seeds: HASHELL_MINUTES=30 make simulation-portion
+# 1,000 cluster and membership seeds. For new seeds: HASHELL_MINUTES=30 make simulation-portion
 simulation: setup
 	HASHELL_SEEDS=$${HASHELL_SEEDS:-1000} $(PYTEST) -q -n $${HASHELL_JOBS:-2} --dist worksteal --timeout=3000 tests/simulation
 
@@ -87,23 +91,23 @@ simulation-portion: setup
 	@$(BIN)/python -m tests.simulation --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \
 	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD} $${HASHELL_SEED:+--first-seed $$HASHELL_SEED}
 
-# The same clusters with noise only, an hour for each seed: nobody is fenced, nothing moves.
+# One simulated hour of harmless disturbances per seed: no node may be fenced, and no resource may move.
 simulation-noise: setup
 	@$(BIN)/python -m tests.simulation --noise --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \
 	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD} $${HASHELL_SEED:+--first-seed $$HASHELL_SEED}
 
-# What would the simulation find? One planted fault after the other; what is known is not tried again.
+# Mutation testing of the simulation. Mutants with a recorded result are skipped.
 planted: setup
 	@$(BIN)/python -m tests.simulation.planted --seconds $${HASHELL_SECONDS:-60} $(HASHELL_PARTS)
 
-# Rings alone, two thousand seeds, and leases: what every change has to pass.
-# A night: HASHELL_SEEDS=100000 make simulation-ring
+# Membership and leases only, 2,000 seeds.
+# Overnight: HASHELL_SEEDS=100000 make simulation-ring
 simulation-ring: setup
 	HASHELL_SEEDS=$${HASHELL_SEEDS:-2000} $(PYTEST) -q -n $${HASHELL_JOBS:-2} --timeout=3000 \
 	    tests/simulation/test_ring.py tests/simulation/test_lease.py
 
-# The standing adversary: everything that is well formed and absurd in one value, and ten million random packets, with
-# progress. It takes a night; one of a hundred blows, others each time: HASHELL_SHARE=100 HASHELL_SEED=7 make fuzz
+# Well-formed messages with one extreme value, and ten million random packets. A full run takes a night.
+# For a 1% sample: HASHELL_SHARE=100 HASHELL_SEED=7 make fuzz
 fuzz: setup
 	@$(BIN)/python -m tests.adversary --share $${HASHELL_SHARE:-1} --seed $${HASHELL_SEED:-1} $(HASHELL_PARTS)
 
@@ -124,13 +128,13 @@ lab-vm: setup
 lab-vm-smoke: setup
 	$(PYTEST) -v -m smoke tests/vm
 
-# Long runs: the race of two nodes for each other, and random trouble, each round from a seed of its own.
+# Long runs of two-node fence races and random faults, with one seed per round.
 soak: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
 	    $(PYTEST) -v -s --timeout=900 tests/lab/fencing/test_fence_race.py tests/lab/recovery/test_trouble_random.py
 
-# Trouble of every kind for the host that has the floating address, and a listener that hears whether two ever speak for
-# it; and noise in which nothing is broken. Both add their counts to a file in build/records (or in HASHELL_RECORDS).
+# `speakers` injects faults on the node with the virtual IP and checks for a duplicate address. `noise` applies harmless
+# disturbances. Both append their counts to a file in build/records (or in HASHELL_RECORDS).
 # Labs may run side by side (HASHELL_LABS says how many).
 # Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
 speakers: setup
@@ -144,7 +148,7 @@ noise: setup
 bench: setup
 	@$(BIN)/python -m tests.benchmarks
 
-# The part of `make test` that is skipped without Pacemaker's scheduler cases.
+# The part of `make test-all` that is skipped without Pacemaker's scheduler cases.
 test-scheduler-cases: setup
 	$(PYTEST) -q -n 2 -m scheduler_cases
 

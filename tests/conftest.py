@@ -14,8 +14,9 @@ from hypothesis import HealthCheck, settings
 from tests.conformance.scheduler_runner import cases_dir
 from tests.hashellcommand import cib_file, hashell
 from tests.prerequisites import pytest_runtest_makereport
+from tests.tiers import pytest_addoption, pytest_ignore_collect
 
-__all__ = ["cib_file", "hashell", "pytest_runtest_makereport"]  # fixtures and hooks for all tests
+__all__ = ["cib_file", "hashell", "pytest_addoption", "pytest_ignore_collect", "pytest_runtest_makereport"]
 
 #: These need root and take hours, so they run only when named on the command line.
 collect_ignore = ["lab", "vm"]

@@ -1,0 +1,45 @@
+"""The pytest option `--tier`, which selects the fast or the slow test files."""
+
+from __future__ import annotations
+
+from fnmatch import fnmatch
+from pathlib import Path
+
+ROOT = Path(__file__).parent
+#: Tests that drive a UI, simulate or start whole clusters, or process a large corpus.
+SLOW = (
+    "*_live.py",
+    "*/test_live_tools.py",
+    "*/test_round_trip.py",
+    "*/test_secret.py",
+    "adversary/*",
+    "agenttools/test_crm_ticket.py",
+    "compat/*",
+    "conformance/*",
+    "deploy/migration/*",
+    "examples/*",
+    "health/test_unblock.py",
+    "model/query/test_equivalence.py",
+    "ra/test_node_attribute_agents.py",
+    "readme/*",
+    "simulation/*",
+    "stack/*/test_daemon.py",
+    "stack/crmd/*",
+    "stack/embedded/*",
+    "test_prerequisites.py",
+    "tools/packages/*",
+    "tui/*",
+)
+
+
+def pytest_addoption(parser):
+    parser.addoption("--tier", choices=("fast", "slow"), help="run only this tier (default: both)")
+
+
+def pytest_ignore_collect(collection_path, config):
+    """Skip the other tier's files before they are imported, which a marker could not do."""
+    tier = config.getoption("tier")
+    if tier is None or not collection_path.match("test_*.py"):
+        return None
+    is_slow = any(fnmatch(str(collection_path.relative_to(ROOT)), pattern) for pattern in SLOW)
+    return None if is_slow == (tier == "slow") else True

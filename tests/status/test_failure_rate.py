@@ -88,5 +88,7 @@ def test_who_looks_for_the_first_time_learns_it_from_what_the_dc_has_saved(tmp_p
 def test_a_failure_leads_to_its_cause(given: dict[str, str], read: str) -> None:
     (problem,) = (each for each in problems_of(build_board(crashed(2, NOW, **given), now=NOW)) if each.subject == "web")
     reason = f": {given['reason']}" if "reason" in given else ""
-    expected = f"web died 2 times on n1{reason}{f'; {read}' if read else ''}; `resource cleanup web` once the cause"
+    expected = (
+        f"web died 2 times on n1{reason}{f'; {read}' if read else ''}; fix the cause, then run `resource cleanup web`"
+    )
     assert problem.text.startswith(expected)

@@ -36,7 +36,7 @@ async def test_a_node_that_was_fenced_meanwhile_is_told_with_what_failed_there()
         async with fail_on_fencing(asked, "stop www"):
             asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP)
             asked.events.append(fenced("node2"))
-    said = "stop www: stop of www failed on node2 (Error occurred): will not die, and node2 was fenced for that"
+    said = "stop www: stop of www failed on node2 (Error occurred): will not die, and node2 was fenced as a result"
     assert told.value.diagnostics[0].text() == said
     assert "`why node2`" in told.value.diagnostics[0].remedy()
 

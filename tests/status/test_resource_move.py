@@ -39,7 +39,7 @@ async def test_the_constraint_goes_when_the_resource_is_there(place: CibFile) ->
     await move.begin()
     assert constraints(place) == [("cli-prefer-db", "node2")]
     told = [str(each) for each in await move.end(settled=True)]
-    assert "db runs on node2" in told[0] and "cli-prefer-db has done its work" in told[1]
+    assert "db runs on node2" in told[0] and "removed the temporary constraint cli-prefer-db" in told[1]
     assert constraints(place) == [] and not move.holds
 
 
@@ -51,7 +51,7 @@ async def test_several_constraints_are_told_as_several(place: CibFile) -> None:
     move = Move(place, "db", edit, "node2")
     await move.begin()
     told = str((await move.end(settled=True))[1])
-    assert "the constraints cli-prefer-db and cli-ban-db-on-node1 have done their work and are removed" in told
+    assert "removed the temporary constraints cli-prefer-db and cli-ban-db-on-node1" in told
 
 
 async def test_it_stays_when_the_resource_would_go_back(place: CibFile) -> None:
@@ -83,7 +83,7 @@ async def test_who_does_not_wait_leaves_the_constraint_until_the_resource_is_the
     move = to(place, "db", "node1")
     await move.begin()
     told = [str(each) for each in await move.leave()]
-    assert "db is still on its way to node1, so cli-prefer-db stays" in told[0] and "resource clear db" in told[0]
+    assert "db is still moving to node1, so cli-prefer-db stays" in told[0] and "resource clear db" in told[0]
     await move.take_back()
     assert constraints(place) == [("cli-prefer-db", "node1")]
 
@@ -96,7 +96,7 @@ async def test_who_does_not_wait_leaves_the_constraint_until_the_resource_is_the
 async def test_a_slow_stop_does_not_throw_the_move_away(place: CibFile) -> None:
     move = to(place, "db", "node1")
     await move.begin()
-    with pytest.raises(HashellError, match="still on its way"):
+    with pytest.raises(HashellError, match="still moving"):
         await move.end(settled=False)
     await move.take_back()
     assert constraints(place) == [("cli-prefer-db", "node1")]

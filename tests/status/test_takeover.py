@@ -23,7 +23,7 @@ STARTED = history("web").replace("/>", ' exec-time="240"/>', 1)
 
 def test_nothing_is_promised_of_a_server_that_has_never_started() -> None:
     """An address is there at once; how long its server takes is known after the first start."""
-    said = "site is without service for about 0.4 s and the start of web when its node is lost (lease)"
+    said = "site is unavailable for about 0.4 s plus the start time of web when its node is lost (lease)"
     assert changed_takeovers(cib(""), cib(SITE), LEASE) == [said]
     address = "primitive ip IPaddr2 params ip=192.0.2.1"
     assert "for about 0.4 s when" in changed_takeovers(cib(""), cib(address), LEASE)[0]
@@ -32,8 +32,8 @@ def test_nothing_is_promised_of_a_server_that_has_never_started() -> None:
 def test_each_service_is_told_once() -> None:
     before, after = cib(SITE, HERE, STARTED), cib(ALL, HERE, STARTED)
     assert changed_takeovers(cib(""), after, LEASE) == [
-        "site is without service for about 0.6 s when its node is lost (lease)",
-        "data waits for ipmi1 when its node is lost, because of disk, which keeps data",
+        "site is unavailable for about 0.6 s when its node is lost (lease)",
+        "data waits for ipmi1 when its node is lost, because disk is stateful",
     ]
     assert [line.split()[0] for line in changed_takeovers(before, after, LEASE)] == ["data"]
     assert not changed_takeovers(after, after, LEASE)
@@ -62,7 +62,7 @@ def without_node(text: str, lease: LeaseView) -> str:
     ],
 )
 def test_nothing_is_promised_where_everything_waits(more: str, reason: str) -> None:
-    assert "without service for about 0.4 s" in without_node(SITE, LEASE)
+    assert "unavailable for about 0.4 s" in without_node(SITE, LEASE)
     said = without_node(f"{SITE}{more}", LEASE)
     assert said.startswith("waits for fencing when its node is lost") and said.endswith(reason)
 
@@ -76,7 +76,7 @@ def test_nothing_is_promised_while_a_lease_is_of_no_use() -> None:
 def test_nothing_is_promised_where_one_more_loss_ends_the_quorum() -> None:
     last = replace(LEASE, spare=False)
     assert without_node(SITE, last).startswith("stays down when its node is lost")
-    assert "without service" not in without_node(f"{SITE}property no-quorum-policy=ignore", last)
+    assert "unavailable" not in without_node(f"{SITE}property no-quorum-policy=ignore", last)
 
 
 def test_without_fencing_nobody_waits() -> None:
@@ -84,13 +84,13 @@ def test_without_fencing_nobody_waits() -> None:
 
 
 def test_a_slow_start_is_worth_a_clone() -> None:
-    assert "0.2 s earlier" in takeovers(cib(SITE, HERE, STARTED))["site"].advice()
+    assert "0.2 s faster" in takeovers(cib(SITE, HERE, STARTED))["site"].advice()
     assert not takeovers(cib(SITE))["site"].advice()
 
 
 def test_why_tells_it_where_nodes_have_a_lease() -> None:
     there = "\n".join(explain(cib(ALL, HERE, STARTED), "web", lease=LEASE))
-    assert "0.6 s when its node is lost" in there and "as a clone" in there
+    assert "0.6 s when its node is lost" in there and "cloned on all nodes" in there
     assert "node is lost" not in "\n".join(explain(cib(ALL, HERE, STARTED), "web"))
     assert '"question": "node-lost"' in "\n".join(explain(cib(ALL, HERE), "db", form="json", lease=LEASE))
 
@@ -105,7 +105,7 @@ def test_status_speaks_of_leases_when_one_is_missed() -> None:
     none = LeaseView("none", "node3 has none")
     assert not problems(cib(SITE, HERE), none) and not problems(cib(SITE, HERE), None)
     wanted = cib(f"{SITE}property fencing-lease=auto", HERE)
-    assert "wait until it is fenced: node3 has none; `configure property fencing-lease=no`" in problems(wanted, none)[0]
+    assert "only after fencing: node3 has none; `configure property fencing-lease=no`" in problems(wanted, none)[0]
     assert not problems(wanted, LeaseView("held", seconds=0.3))
     assert problems(cib(SITE, HERE), LeaseView("muted", "it was left out"))
 

@@ -50,10 +50,10 @@ def test_a_moment_is_what_people_mean(typed: str) -> None:
 
 @pytest.mark.parametrize("typed", ["", "foo", "yesterday", "1d5H", "0", "1599000000", "Mon", "-", "999999Y", "1234"])
 def test_what_is_no_moment_is_refused_with_examples(typed: str) -> None:
-    with pytest.raises(HashellError, match="is not a time.*2H, 1d or 30M"):
+    with pytest.raises(HashellError, match="is not a time.*2H, 1d, 30M"):
         parse_time(typed, epoch(NOW))
 
 
 def test_a_zone_that_several_countries_have_is_not_guessed() -> None:
-    with pytest.raises(HashellError, match="CST may be several time zones"):
+    with pytest.raises(HashellError, match="CST is unknown or ambiguous"):
         parse_time("2020-09-01 12:30 CST", epoch(NOW))

@@ -47,7 +47,9 @@ def test_a_server_that_may_be_without_its_address_is_told_with_what_helps() -> N
         "`configure group web1-group ip1 web1` keeps them together"
     ]
     (all_of_them,) = notices(cib("".join(site(together=False, number=number) for number in range(1, 5))))
-    assert all_of_them == "the configuration of web1 web2 web3 web4 may fail them; `configure verify` tells how"
+    assert (
+        all_of_them == "the configuration of web1 web2 web3 web4 may cause failures; `configure verify` shows details"
+    )
 
 
 def test_it_is_looked_for_only_when_the_configuration_has_changed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,5 +74,5 @@ def test_a_drawing_tells_what_would_keep_it_from_starting() -> None:
     root.remove(root.find("status"))
     board = mark_config_only(with_warnings(build_board(root, now=NOW), root), root)
     first, second = notices_of(board)
-    assert first.what == "fencing is enabled and nobody can be fenced: nothing would be started"
+    assert first.what == "fencing is enabled but no fence device is configured: nothing would be started"
     assert second.subject == "web1" and problems_of(board) == []

@@ -49,16 +49,16 @@ def problems(cib: etree._Element) -> list[Problem]:
 
 def test_everything_down_is_the_first_problem() -> None:
     first = problems(without(cluster()))[0]
-    assert first.what == "nothing runs, and 3 resources should: web disk-clone db" and first.grave
+    assert first.what == "nothing is running, but 3 resources should be: web disk-clone db" and first.grave
 
 
 @pytest.mark.parametrize(
     ("gone", "told"),
     [
-        (("db",), ["db does not run"]),
-        (("www",), ["www does not run"]),
-        (("ip", "www"), ["web does not run"]),
-        (("www", "db"), ["2 resources do not run: www db"]),
+        (("db",), ["db is not running"]),
+        (("www",), ["www is not running"]),
+        (("ip", "www"), ["web is not running"]),
+        (("www", "db"), ["2 resources are not running: www db"]),
         ((), []),
     ],
 )
@@ -76,7 +76,7 @@ def test_many_are_counted() -> None:
             {"id": f"r{number}", "class": "ocf", "provider": "pacemaker", "type": "Dummy"},
         )
     what = problems(cib)[0].what
-    assert what.startswith("20 resources do not run: r0 ") and what.endswith(" and 8 more")
+    assert what.startswith("20 resources are not running: r0 ") and what.endswith(" and 8 more")
 
 
 def test_what_is_to_be_stopped_or_belongs_to_another_site_is_not_missed() -> None:
@@ -91,7 +91,7 @@ def test_the_option_that_stops_everything_is_named_instead() -> None:
     cib = without(cluster())
     options = cib.find(".//cluster_property_set")
     etree.SubElement(options, "nvpair", id="sa", name="stop-all-resources", value="true")
-    assert [p.what for p in problems(cib) if p.down] == ["an option keeps all resources stopped"]
+    assert [p.what for p in problems(cib) if p.down] == ["stop-all-resources keeps all resources stopped"]
 
 
 def test_what_failed_to_start_is_told_once_with_its_failure() -> None:
@@ -105,7 +105,7 @@ def test_what_failed_to_start_is_told_once_with_its_failure() -> None:
     stop["transition-magic"] = "0:0;30:1:0:u"
     etree.SubElement(history, "lrm_rsc_op", stop)
     about = [p for p in problems(cib) if p.subject == "db"]
-    assert [p.what.partition(" (")[0] for p in about] == ["db does not run: start of db failed on node2"]
+    assert [p.what.partition(" (")[0] for p in about] == ["db is not running: start of db failed on node2"]
     assert about[0].grave and about[0].remedy == "resource cleanup db"
 
 
@@ -114,15 +114,15 @@ def test_a_clone_without_anybody_promoted_is_a_problem() -> None:
     for operation in cib.iter("lrm_rsc_op"):
         if operation.get("operation") == "promote":
             operation.attrib.update({"operation": "start", "operation_key": "disk_start_0"})
-    assert "disk-clone is promoted nowhere, and has no primary" in [p.what for p in problems(cib) if p.down]
+    assert "disk-clone is not promoted on any node" in [p.what for p in problems(cib) if p.down]
     assert not [p for p in problems(with_meta(cib, "disk-clone", "target-role", "Unpromoted")) if p.down]
 
 
 def test_what_may_still_be_promoted_on_a_lost_node_is_not_said_to_be_promoted_nowhere() -> None:
     """Whoever reads that promotes another one by hand, and has two primaries."""
     first, *others = problems(dead(cluster(), "node1"))
-    assert first.what.startswith("node1 is UNCLEAN, nobody knows what runs there")
-    assert first.what.endswith("whether disk is still promoted there is not known")
+    assert first.what.startswith("node1 is UNCLEAN and may still be running resources")
+    assert first.what.endswith("disk may still be promoted there")
     assert not [each for each in others if "promoted" in each.what]
 
 
@@ -137,7 +137,7 @@ def test_what_a_dead_node_had_is_lost_in_all_our_words(hashell: Hashell, cib_fil
     cib_file.write_text(pretty(dead(cluster(), "node2")))
     assert "db\t(ocf:pacemaker:Dummy):\t Lost node2 (UNCLEAN)" in hashell("status").out
     assert "db\t(ocf:pacemaker:Dummy):\t Lost node2 (UNCLEAN)" in hashell("resource", "status").out
-    assert "nobody knows whether it still runs" in hashell("resource", "status", "db").out
+    assert "it may still be running" in hashell("resource", "status", "db").out
     (db,) = [one for one in json.loads(hashell("status", "json").out)["resources"] if one["id"] == "db"]
     assert (db["role"], db["active"]) == ("Lost", False)
 

@@ -112,7 +112,7 @@ def test_a_member_without_order_and_place_of_its_own_waits_for_nobody() -> None:
     cib = with_meta(without(cluster(), "ip", "www"), "ip", "target-role", "Stopped")
     for name in ("ordered", "collocated"):
         with_meta(cib, "web", name, "false")
-    assert down(cib) == ["web does not run"]
+    assert down(cib) == ["web is not running"]
 
 
 def test_a_missing_ticket_is_told_with_who_waits_for_it() -> None:
@@ -128,19 +128,19 @@ def test_a_missing_ticket_is_told_with_who_waits_for_it() -> None:
 def test_a_service_without_a_spare_node_is_told_with_the_rules_that_leave_it_one() -> None:
     cib = ruled(cluster(), "web", 2, 3)
     (notice,) = notices_of(seen(cib))
-    assert notice.what == "web can run on node1 only, and has no spare: web-not-2 web-not-3 keep it off node2 node3"
+    assert notice.what == "web can run only on node1 and cannot fail over: web-not-2 web-not-3 keep it off node2 node3"
     assert notice.remedy == "configure delete web-not-2"
     assert notices(ruled(cluster(), "web", 3)) == []
 
 
 def test_rules_that_keep_a_service_off_every_node_are_the_reason_and_an_old_failure_is_none() -> None:
     cib = ruled(stopped(cluster(db_failed=True), "db", 1_700_000_030), "db", 1, 2, 3)
-    assert down(cib) == ["db does not run: db-not-1 db-not-2 db-not-3 keep it off node1 node2 node3"]
+    assert down(cib) == ["db is not running: db-not-1 db-not-2 db-not-3 keep it off node1 node2 node3"]
 
 
 def test_in_maintenance_nothing_is_said_to_run_that_nobody_watches() -> None:
     cib = with_option(cluster(), "maintenance-mode", "true")
-    assert notices(cib) == ["the cluster is in maintenance: nothing is watched, and what is shown was so before"]
+    assert notices(cib) == ["the cluster is in maintenance: nothing is monitored, so the status may be out of date"]
     board = seen(cib)
     rows = {
         row.key: dict(zip(board_columns(board), (text for text, _ in row.cells)))
@@ -163,12 +163,12 @@ def test_a_group_is_as_uncertain_as_its_parts() -> None:
 
 def test_nodes_and_resources_that_are_left_alone_are_told_once() -> None:
     assert notices(without(cluster(standby=3), "disk")) == [
-        "node3 is in standby: it runs nothing, and takes nothing over"
+        "node3 is in standby: it runs nothing, and is unavailable for failover"
     ]
     assert notices(with_meta(cluster(), "web", "is-managed", "false")) == [
-        "web is unmanaged: nothing starts it again when it fails"
+        "web is unmanaged: it is not restarted if it fails"
     ]
-    assert notices(with_meta(cluster(), "web", "maintenance", "true")) == ["web is in maintenance, and not watched"]
+    assert notices(with_meta(cluster(), "web", "maintenance", "true")) == ["web is in maintenance and not monitored"]
 
 
 @pytest.mark.parametrize("standby", [0, 3])
@@ -182,20 +182,26 @@ def test_a_node_that_joins_is_in_standby_only_if_somebody_wants_it(standby: int)
 
 def test_a_node_in_standby_is_not_said_to_be_empty_while_it_has_something() -> None:
     """Whoever reads that switches it off."""
-    assert notices(cluster(standby=2)) == ["node2 is in standby, but still has disk db, and takes nothing over"]
+    assert notices(cluster(standby=2)) == [
+        "node2 is in standby, but still has disk db, and is unavailable for failover"
+    ]
     assert (
-        explain_node(cluster(standby=2), "node2").answers[0].text == "node2 takes no services, and still has disk, db"
+        explain_node(cluster(standby=2), "node2").answers[0].text
+        == "node2 does not accept resources, and still has disk, db"
     )
-    assert notices(dead(cluster(standby=3), "node3")) == ["node3 is in standby, and takes nothing over"]
+    assert notices(dead(cluster(standby=3), "node3")) == ["node3 is in standby, and is unavailable for failover"]
 
 
 def test_without_quorum_that_is_the_first_problem_and_says_what_follows() -> None:
     cib = without(cluster(lost=2), "db")
     cib.set("have-quorum", "0")
     first, second, *_ = problems_of(seen(cib))
-    said = "this partition has no quorum: everything is to be stopped"
-    assert first.text == f"{said}; `cluster start node2` brings a vote back, `help Quorum` tells how to go on without"
-    assert second.what == "db does not run, for want of quorum"
+    said = "this partition has no quorum: all resources must stop"
+    assert (
+        first.text
+        == f"{said}; `cluster start node2` restores a vote, and `help Quorum` explains how to continue without it"
+    )
+    assert second.what == "db is not running (no quorum)"
 
 
 def test_who_is_cut_off_does_not_say_that_the_others_are_down() -> None:
@@ -203,10 +209,14 @@ def test_who_is_cut_off_does_not_say_that_the_others_are_down() -> None:
     cib.set("have-quorum", "0")
     first, *others = problems_of(seen(dead(cib, "node3")))
     assert first.text == (
-        "this half has no quorum: everything is to be stopped here; node2 node3 may be serving: look there first; "
-        "`corosync status` shows whether the nodes reach each other, and `cluster start node2` starts one that is off"
+        "this partition has no quorum: all resources must stop here; "
+        "node2 node3 may be running resources: check there first; "
+        "`corosync status` shows whether the nodes reach each other, "
+        "and `cluster start node2` starts that node if it is stopped"
     )
-    assert not [each.what for each in others if "promoted nowhere" in each.what or "cluster start" in each.remedy]
+    assert not [
+        each.what for each in others if "not promoted on any node" in each.what or "cluster start" in each.remedy
+    ]
 
 
 @pytest.mark.parametrize("expected", ["member", "down"])
@@ -217,16 +227,16 @@ def test_without_fencing_the_others_may_be_serving_as_well(expected: str) -> Non
     cib.find(".//nvpair[@name='stonith-enabled']").set("value", "false")
     board = seen(cib)
     first, *others = problems_of(board)
-    assert "node2 node3 may be serving" in first.what and first.remedy == "corosync status"
+    assert "node2 node3 may be running resources" in first.what and first.remedy == "corosync status"
     assert next(view for view in board.resources if view.id == "web").state == "Unknown"
-    assert not [each.what for each in others if "not run" in each.what or "nothing runs" in each.what]
+    assert not [each.what for each in others if "not run" in each.what or "nothing is running" in each.what]
 
 
 def test_the_story_of_a_service_says_first_that_the_others_may_be_serving() -> None:
     cib = dead(dead(cluster(web_on=3), "node2"), "node3")
     cib.set("have-quorum", "0")
     (_, why), *_ = build_resource_details(snapshot_of(cib), "web").sections
-    assert why[0].startswith("node2 node3 may be serving")
+    assert why[0].startswith("node2 node3 may be running resources")
     assert explain_resource(cib, "web").lines()[0] == why[0]
 
 
@@ -234,8 +244,9 @@ def test_who_is_cut_off_is_told_first_who_can_bring_a_vote_back() -> None:
     cib = dead(cluster(lost=3), "node2")
     cib.set("have-quorum", "0")
     assert problems_of(seen(cib))[0].text == (
-        "this half has no quorum: everything is to be stopped here; node2 may be serving: look there first; "
-        "`cluster start node3` brings a vote back"
+        "this partition has no quorum: all resources must stop here; "
+        "node2 may be running resources: check there first; "
+        "`cluster start node3` restores a vote"
     )
 
 
@@ -258,8 +269,8 @@ def test_a_lost_node_and_the_failed_device_that_is_to_fence_it_are_one_problem()
     told = [problem for problem in problems_of(seen(cib)) if "power" in problem.what]
     (problem,) = told
     assert problem.what.startswith(
-        "node3 is UNCLEAN, nobody knows what runs there: it waits to be fenced, and power, which is to do that, "
-        "does not run"
+        "node3 is UNCLEAN and may still be running resources: it is waiting to be fenced, "
+        "and its fence device power is not running"
     )
     assert "the database is gone" in problem.what and problem.remedy == "configure edit power"
 
@@ -271,7 +282,7 @@ def test_a_failure_that_names_a_parameter_says_where_it_is_corrected() -> None:
     cib.find("status//lrm_rsc_op[@exit-reason]").set("exit-reason", "docroot '/srv/htdocs' is not a folder")
     text = next(problem.text for problem in problems_of(seen(cib)) if problem.subject == "www")
     assert text.endswith(
-        "; `resource cleanup www` once the cause is gone, or `configure edit www` where its docroot is wrong"
+        "; fix the cause, then run `resource cleanup www`; use `configure edit www` if its docroot is wrong"
     )
 
 
@@ -286,7 +297,7 @@ def test_what_runs_again_has_no_parameter_to_correct() -> None:
     started.set("call-id", "30")
     started.set("transition-magic", "0:0;30:1:0:u")
     (told,) = [problem for problem in problems_of(seen(cib)) if problem.subject == "db" and problem.kind == "resource"]
-    assert told.text.endswith("port 81; it runs again; `resource cleanup db` once the cause is gone")
+    assert told.text.endswith("port 81; it is running again; fix the cause, then run `resource cleanup db`")
 
 
 def test_of_several_parameters_in_a_reason_the_one_is_meant_that_is_named() -> None:
@@ -308,7 +319,7 @@ def test_a_notice_dates_from_what_was_seen_and_a_problem_not_from_another_troubl
     events = [
         *events_between(before, board, NOW - 40),
         EventId.FENCING_SUCCEEDED.create(
-            "fencing (on) of maintenance-3 succeeded, asked for by somebody", when=NOW - 10, node="maintenance-3"
+            "fencing (on) of maintenance-3 succeeded, requested by somebody", when=NOW - 10, node="maintenance-3"
         ),
     ]
     (first,) = add_start_times([notice], events)
@@ -317,7 +328,7 @@ def test_a_notice_dates_from_what_was_seen_and_a_problem_not_from_another_troubl
     lost = Problem("power failed", "resource cleanup power", "", "resource", "power", since=5)
     off = Problem("power is stopped", "resource start power", "", "resource", "power", since=90)
     assert add_start_times([off], [], [lost])[0].since == 90
-    gone = Problem("node3 was fenced, and is offline", "cluster start node3", "", "node", "node3", "node3", since=5)
+    gone = Problem("node3 was fenced and is offline", "cluster start node3", "", "node", "node3", "node3", since=5)
     assert add_start_times([replace(gone, since=90)], [], [gone])[0].since == 90  # it was back in between
 
 
@@ -371,14 +382,9 @@ def test_a_monitor_of_before_is_not_pending_where_nothing_runs() -> None:
 @pytest.mark.parametrize(
     ("resource", "change", "told", "remedy"),
     [
-        ("www", {"enabled": "false"}, "not monitored, so that no failure is noticed: www", "www 11s"),
-        ("www", {"interval": "0"}, "not monitored, so that no failure is noticed: www", "www 10s"),
-        (
-            "disk",
-            {"role": ""},
-            "not monitored where promoted, so that no failure is noticed: disk",
-            "disk:Promoted 11s",
-        ),
+        ("www", {"enabled": "false"}, "not monitored, so failures go undetected: www", "www 11s"),
+        ("www", {"interval": "0"}, "not monitored, so failures go undetected: www", "www 10s"),
+        ("disk", {"role": ""}, "not monitored where promoted, so failures go undetected: disk", "disk:Promoted 11s"),
     ],
 )
 def test_what_nobody_monitors_is_not_said_to_run_for_certain(
@@ -403,7 +409,7 @@ def fenced(when: float, reason: str = "") -> FencingEvent:
 def test_a_node_that_was_fenced_is_told_until_it_is_back_and_some_minutes_more() -> None:
     why = "stop of web failed on node3 (Error occurred)"
     (notice,) = notices_of(snapshot_of(cluster(), (fenced(NOW - 60, why),), when=NOW).board)
-    assert notice.what == f"{why}; node3 was fenced, and is back" and notice.since == NOW - 60
+    assert notice.what == f"{why}; node3 was fenced and has rejoined" and notice.since == NOW - 60
     assert notice.by == "the cluster"  # whoever changed the configuration at that time
     assert not notices_of(snapshot_of(cluster(), (fenced(NOW - 3600, why),), when=NOW).board)
     away = cluster(lost=3)
@@ -411,7 +417,7 @@ def test_a_node_that_was_fenced_is_told_until_it_is_back_and_some_minutes_more()
     assert not [p for p in problems_of(snapshot_of(away, (fenced(NOW - 3600),), when=NOW).board) if "fenced" in p.what]
     history.getparent().remove(history)
     (told,) = [p for p in problems_of(snapshot_of(away, (fenced(NOW - 3600, why),), when=NOW).board) if p.node]
-    assert told.what == f"{why}; node3 was fenced, and is offline" and "`cluster start node3` brings it" in told.text
+    assert told.what == f"{why}; node3 was fenced and is offline" and "`cluster start node3` brings it" in told.text
 
 
 def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> None:
@@ -423,6 +429,6 @@ def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> Non
     cib.find("status/node_state[@id='2']//lrm_resource[@id='db']").append(stop)
     board = seen(cib)
     assert "cli-prefer-db" not in [p.subject for p in problems_of(board)]
-    assert "db is on its way to node3 (cli-prefer-db); `resource clear db` breaks that off" in [
+    assert "db is moving to node3 (cli-prefer-db); `resource clear db` cancels the move" in [
         notice.text for notice in notices_of(board)
     ]

@@ -66,13 +66,13 @@ def test_what_was_just_committed_is_starting() -> None:
 
 def test_a_start_that_does_not_come_is_a_problem() -> None:
     root = committed(cib(primitive("vip")), ago=GRACE + 2)
-    assert down(seen(root)) == ["vip does not run"] and starting(seen(root)) == []
+    assert down(seen(root)) == ["vip is not running"] and starting(seen(root)) == []
 
 
 def test_the_next_look_at_the_same_cib_tells_that_nothing_came() -> None:
     reader, root = Reader(), committed(cib(primitive("vip")))
     assert down(reader.read(root, when=NOW).board) == []
-    assert down(reader.read(root, when=NOW + GRACE + 2).board) == ["vip does not run"]
+    assert down(reader.read(root, when=NOW + GRACE + 2).board) == ["vip is not running"]
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_what_the_cluster_does_not_start_is_a_problem_at_once(text: str) -> None
 
 def test_after_a_fencing_and_between_two_operations_it_is_still_normal() -> None:
     root = parse(cib(primitive("vip")))
-    assert down(seen(root)) == ["vip does not run"], "nothing has happened for long"
+    assert down(seen(root)) == ["vip is not running"], "nothing has happened for long"
     assert down(seen(root, FencingEvent("n2", "reboot", "success", "", "n1", "crmd", int(NOW - 2)))) == []
     stopped = ran("vip", "stop").replace("op-digest", f'last-rc-change="{NOW - 2:.0f}" op-digest')
     assert down(seen(parse(cib(primitive("vip"), states=state(1, stopped) + state(2))))) == []
@@ -99,7 +99,7 @@ def test_after_a_fencing_and_between_two_operations_it_is_still_normal() -> None
 def test_a_member_that_cannot_start_is_told_beside_one_that_can() -> None:
     banned = "".join(f'<rsc_location id="l{n}" rsc="web" node="n{n}" score="-INFINITY"/>' for n in (1, 2))
     board = seen(committed(cib(primitive("vip") + primitive("web"), banned)))
-    assert down(board) == ["web does not run: l1 l2 keep it off n1 n2"] and starting(board) == ["vip"]
+    assert down(board) == ["web is not running: l1 l2 keep it off n1 n2"] and starting(board) == ["vip"]
 
 
 def test_a_clone_of_which_nothing_runs_yet_is_starting() -> None:
@@ -120,19 +120,19 @@ def failed(name: str, ago: float) -> str:
 def test_that_something_fails_again_and_again_is_no_sign_that_anything_else_starts() -> None:
     states = state(1, failed("web", 2)) + state(2)
     root = committed(cib(primitive("vip") + primitive("web"), states=states), ago=GRACE + 2)
-    assert down(seen(root)) == ["vip does not run"]
+    assert down(seen(root)) == ["vip is not running"]
 
 
 def test_what_moves_in_good_order_is_no_problem_although_something_failed_long_ago() -> None:
     """Neither is that old failure the reason when it stays down."""
     old = ran("web", "stop", more=at(entry("web", "monitor", rc=1, interval=10000), 1200))
-    for ago, told in ((2, []), (GRACE + 2, ["web does not run"])):
+    for ago, told in ((2, []), (GRACE + 2, ["web is not running"])):
         stopped = old.replace(' call-id="1" rc-code="0"', f' last-rc-change="{NOW - ago:.0f}" call-id="2" rc-code="0"')
         root = cib(primitive("web") + primitive("vip"), states=state(1, ran("vip")) + state(2, stopped))
         assert down(seen(committed(root, ago=1000))) == told
     died = failed("web", 2).replace('operation="start"', 'operation="stop"').replace("web_start", "web_stop")
     root = cib(primitive("web") + primitive("vip"), states=state(1, ran("vip")) + state(2, died))
-    assert down(seen(committed(root, ago=1000))) == ["web does not run: monitor of web failed on n2 (Error occurred)"]
+    assert down(seen(committed(root, ago=1000))) == ["web is not running: monitor of web failed on n2 (Error occurred)"]
 
 
 def test_what_waits_for_a_promotion_is_about_to_start_as_is_the_promotion() -> None:
@@ -143,7 +143,7 @@ def test_what_waits_for_a_promotion_is_about_to_start_as_is_the_promotion() -> N
     )
     resources = clone("st-clone", primitive("st"), promotable="true") + group("shop", primitive("db"), primitive("web"))
     assert down(seen(committed(cib(resources, together)))) == []
-    for ago, told in ((2, []), (GRACE + 2, ["shop does not run", "st-clone is promoted nowhere, and has no primary"])):
+    for ago, told in ((2, []), (GRACE + 2, ["shop is not running", "st-clone is not promoted on any node"])):
         states = "".join(state(node, at(ran("st"), ago)) for node in (1, 2))
         assert down(seen(committed(cib(resources, together, states=states), ago=ago))) == told
 
@@ -177,7 +177,7 @@ def test_what_can_run_nowhere_does_not_wait_for_a_promotion() -> None:
 def test_what_waits_for_a_fencing_is_not_said_to_be_starting() -> None:
     root = committed(cib(primitive("vip"), states=state(1) + state(2, online=False)))
     root.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
-    assert down(seen(root)) == ["vip does not run"]
+    assert down(seen(root)) == ["vip is not running"]
 
 
 def test_after_a_cleanup_nobody_knows_what_runs_until_it_is_probed() -> None:
@@ -196,9 +196,9 @@ def test_after_a_cleanup_nobody_knows_what_runs_until_it_is_probed() -> None:
         (web,) = (view for view in board.resources if view.id == "web")
         assert (web.state, web.flags(), web.problem) == ("Unknown", ["being probed"], False)
         assert "resources 0/2 + 1 unwatched + 1 being probed" in header_of(board)
-    assert down(look(probed, NOW + 2 * GRACE + 1)) == ["web does not run"]
+    assert down(look(probed, NOW + 2 * GRACE + 1)) == ["web is not running"]
     look(ran("web"), NOW + 100)
-    assert [down(look("", NOW + 101 + late)) for late in (0, GRACE + 1)] == [[], ["web does not run"]]
+    assert [down(look("", NOW + 101 + late)) for late in (0, GRACE + 1)] == [[], ["web is not running"]]
 
 
 def test_status_does_not_say_either_that_it_is_stopped() -> None:

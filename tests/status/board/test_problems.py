@@ -40,7 +40,7 @@ def test_problems_are_worst_first_and_say_who_waits() -> None:
     fencing = (FencingEvent("node2", "reboot", "pending", "", "node1", "crmd.1", 1_700_000_090),)
     board = snapshot_of(cluster(db_failed=True), fencing, when=NOW).board
     found = problems_of(board)
-    assert found[0].what == "fencing of node2 is pending, asked for by crmd.1@node1; it still runs disk db"
+    assert found[0].what == "fencing of node2 is pending, requested by crmd.1@node1; it still runs disk db"
     assert found[0].since == 1_700_000_090
     assert found[0].remedy == "history node node2", "it is not unclean, so there is no state to clear"
     assert [p.subject for p in found[1:3]] == ["db", "cli-prefer-db"]
@@ -59,7 +59,8 @@ def test_what_was_taken_over_from_a_lost_node_is_told_with_its_place() -> None:
     (problem,) = [p for p in problems_of(board) if p.node == "node2" and p.kind == "node"]
     assert (
         problem.what
-        == "node2 is UNCLEAN, nobody knows what runs there: it waits to be fenced; waiting: disk; on node1 by now: db"
+        == "node2 is UNCLEAN and may still be running resources: it is waiting to be fenced; waiting: disk; "
+        "already recovered on node1: db"
     )
     assert list(board.places("db")) == ["node1"] and board.lost() == {"node2"}
     listed = [status_report(facts_of(cib, Display(), int(NOW), silent=silent), "text") for silent in ((), (2,))]
@@ -73,16 +74,16 @@ def test_of_a_failure_that_is_over_one_reads_that_the_service_runs() -> None:
     history.find("lrm_rsc_op[@operation='start']").set("call-id", "30")
     history.find("lrm_rsc_op[@operation='start']").set("transition-magic", "0:0;30:1:0:u")
     (told,) = [p for p in problems_of(snapshot_of(cib, when=NOW).board) if p.subject == "db"]
-    assert told.what == "monitor of db failed on node2 (Error occurred): the database is gone; it runs again"
+    assert told.what == "monitor of db failed on node2 (Error occurred): the database is gone; it is running again"
 
 
 def test_a_remedy_is_called_as_it_is_where_it_is_read() -> None:
     board = snapshot_of(cluster(db_failed=True, lost=3), when=NOW).board
     for called in (lambda command: f"`{command}`", lambda command: command.upper()):
         told = [p.render_message(called) for p in problems_of(board)]
-        assert any(text.endswith(f"; {called('resource cleanup db')} once the cause is gone") for text in told)
+        assert any(text.endswith(f"; fix the cause, then run {called('resource cleanup db')}") for text in told)
         assert f"node3 is offline: {called('cluster start node3')} brings it back" in told
-        assert f"db prefers node2 (cli-prefer-db): {called('resource clear db')} ends it" in told
+        assert f"db prefers node2 (cli-prefer-db): {called('resource clear db')} removes the constraint" in told
 
 
 def test_what_fails_again_and_again_is_counted_and_dates_from_its_first_time() -> None:
@@ -104,25 +105,27 @@ def test_a_daemon_that_hangs_is_a_problem_and_nobody_says_that_all_is_well(hashe
     told = format_unresponsive({"lrmd": 1_700_000_040, "attrd": 1_700_000_050})
     attributes = cib.find("status/node_state[@uname='node2']/transient_attributes/instance_attributes")
     SubElement(attributes, "nvpair", id="silent", name=ATTRIBUTE, value=told)
-    found = [problem for problem in problems_of(snapshot_of(cib, when=NOW).board) if "answer" in problem.what]
+    found = [problem for problem in problems_of(snapshot_of(cib, when=NOW).board) if "not responding" in problem.what]
     assert [(problem.what, problem.node, problem.since) for problem in found] == [
-        ("lrmd does not answer on node2: nothing is started, stopped or monitored there", "node2", 1_700_000_040),
-        ("attrd does not answer on node2", "node2", 1_700_000_050),
+        ("lrmd is not responding on node2: nothing is started, stopped or monitored there", "node2", 1_700_000_040),
+        ("attrd is not responding on node2", "node2", 1_700_000_050),
     ]
     cib_file.write_bytes(tostring(cib))
     health = hashell("cluster", "health")
-    assert "lrmd does not answer on node2" in health.out and "all resources run" not in health.out
+    assert "lrmd is not responding on node2" in health.out and "resources are running" not in health.out
 
 
 def test_a_voter_that_is_gone_is_a_problem() -> None:
     (problem,) = problems_of(Board(dc="node1", have_quorum=True, voters=(("node3", False), ("node4", True))))
-    assert problem.text.endswith("its vote is missing when another node is lost: `cluster start node3` brings it back")
+    assert problem.text.endswith(
+        "its vote will be missing if another node is lost: `cluster start node3` brings it back"
+    )
 
 
 def test_nobody_is_told_to_bring_the_vote_that_has_a_stopped_node_fenced() -> None:
     board = Board(dc="node1", nodes=(NodeView("node2", "2", "UNCLEAN"),), voters=(("node3", False),))
     said = problems_of(board)[-1].text
-    assert "would be fenced: `cluster start --all` starts the others first" in said
+    assert "to be fenced: `cluster start --all` starts the others first" in said
 
 
 def _device(*targets: int) -> str:
@@ -147,7 +150,7 @@ _SERVICE = '<primitive id="p1" class="ocf" provider="pacemaker" type="Dummy"/>'
         pytest.param({"standby": 3}, _device(1), {}, False, True, id="wished nowhere"),
         pytest.param({"standby": 3}, _device(3), _ONLY_3, True, True, id="only its target may use it"),
         pytest.param({"standby": 3}, _SERVICE, _ONLY_3, True, True, id="no device"),
-        pytest.param({"lost": 3}, _device(1), _ONLY_3, True, True, id="nobody can fence node1"),
+        pytest.param({"lost": 3}, _device(1), _ONLY_3, True, True, id="node1 cannot be fenced"),
         pytest.param({"lost": 3}, _device(3), _ONLY_3, True, False, id="it is for the node that is off"),
     ],
 )
@@ -175,8 +178,8 @@ def _is_told(cib: _Element, resource: str, scores: dict[int, str], *, symmetric:
 
 
 _TO_HASHELL, _UPGRADE = "`cluster migrate --to hashell`", "`cluster upgrade` on node3"
-_HAS = "{} has its turn in {}, begun on {}; {} goes on with it if nobody is at it"
-_LEFT = "node2 is left in standby: node3 was lost, which was at {}; {} goes on with it"
+_HAS = "{1} of {0} is in progress, started on {2}; {3} resumes it if it was interrupted"
+_LEFT = "node2 is left in standby: node3 was lost while running {}; {} resumes it"
 
 
 @pytest.mark.parametrize(
@@ -199,7 +202,7 @@ def test_who_sees_a_part_is_told_that_and_not_that_the_cluster_is_dead() -> None
     cib = cluster(db_failed=True)
     cib.attrib.clear()  # as access rules leave it
     (only,) = problems_of(snapshot_of(cib, when=NOW).board)
-    assert only.what.startswith("you may see a part of the cluster only")
+    assert only.what.startswith("ACLs hide part of the cluster")
     assert not only.grave
 
 
@@ -212,15 +215,15 @@ def test_what_is_hidden_from_a_user_is_neither_promoted_nor_deleted_for_him() ->
         resources.remove(hidden)
     shot = snapshot_of(cib, when=NOW)
     disk, db = (next(view for view in shot.board.resources if view.id == name) for name in ("disk", "db"))
-    assert (disk.state, disk.flags(), db.state) == ("Unknown", ["not yours to see"], "Started")
+    assert (disk.state, disk.flags(), db.state) == ("Unknown", ["hidden by ACLs"], "Started")
     rows = {row.subject: [text for text, _ in row.cells] for row in board_rows(shot.board, Folds(False))}
     assert set(rows["disk"][1:4]) <= {"run?", "·"} and "run?" in rows["disk"]
     assert (
         build_resource_details(shot, "disk").commands == []
-        and "not yours to see" in build_resource_details(shot, "disk").text()
+        and "ACLs hide" in build_resource_details(shot, "disk").text()
     )
     listed = full_report(facts_of(cib, Display(), int(NOW)), "text")
-    assert "Unknown (not yours to see)" in listed and "ORPHANED" not in listed
+    assert "Unknown (hidden by ACLs)" in listed and "ORPHANED" not in listed
 
 
 def test_no_face_says_more_of_a_cluster_than_its_user_may_see() -> None:
@@ -232,7 +235,7 @@ def test_no_face_says_more_of_a_cluster_than_its_user_may_see() -> None:
     cells = [text for text, _ in cluster_row(0, "web", view, 0.0).cells]
     assert cells[2:4] == ["?", "?"]
     for text in (header_text(view, 0.0, NOW, {}, False).plain, cluster_summary_text(view, 0.0, True, {}, 100).plain):
-        assert "YOU SEE A PART ONLY" in text and "NO" not in text.replace("DC ?", "")
+        assert "PARTIAL VIEW" in text and "NO" not in text.replace("DC ?", "")
     assert not any("NO " in line for line in summary(view, 0.0))
 
 
@@ -240,7 +243,7 @@ def test_a_stopped_device_that_alone_could_fence_is_the_first_remedy() -> None:
     stopped = FencingGap("power")
     board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", stopped), ("node3", stopped)))
     told = {p.subject: p for p in problems_of(board) if p.remedy == "resource start power"}
-    assert told["power"].what.startswith("power is stopped, and nothing else fences node1")
+    assert told["power"].what.startswith("power is stopped, and no other device can fence node1")
     unclean = replace(board, nodes=tuple(replace(n, state="UNCLEAN") if n.name == "node3" else n for n in board.nodes))
     told = {p.subject: p for p in problems_of(unclean) if p.remedy == "resource start power"}
     assert "as power is stopped" in told["node3"].what and "node3" not in told["power"].what
@@ -250,17 +253,18 @@ def test_a_node_that_no_device_is_for_is_told_and_why_its_fencing_fails() -> Non
     board = replace(
         snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", FencingGap()), ("node3", FencingGap()))
     )
-    told = [p.text for p in problems_of(board) if "no fencing device is for" in p.what]
-    assert len(told) == 1 and told[0].startswith("no fencing device is for node1 node3: ")
+    told = [p.text for p in problems_of(board) if "no fencing device covers" in p.what]
+    assert len(told) == 1 and told[0].startswith("no fencing device covers node1 node3: ")
     unclean = replace(board, nodes=tuple(replace(n, state="UNCLEAN") if n.name == "node3" else n for n in board.nodes))
-    told = [p.text for p in problems_of(unclean) if "no fencing device is for" in p.what]
+    told = [p.text for p in problems_of(unclean) if "no fencing device covers" in p.what]
     assert any(
         text.startswith(
-            "node3 is UNCLEAN, nobody knows what runs there: it waits to be fenced, as no fencing device is for it"
+            "node3 is UNCLEAN and may still be running resources: it is waiting to be fenced, "
+            "as no fencing device covers it"
         )
         for text in told
     )
-    assert any(text.startswith("no fencing device is for node1: ") for text in told)
+    assert any(text.startswith("no fencing device covers node1: ") for text in told)
 
 
 def test_in_maintenance_nobody_waits_for_a_fencing() -> None:
@@ -271,7 +275,10 @@ def test_in_maintenance_nobody_waits_for_a_fencing() -> None:
     lost.attrib.update({"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "member"})
     SubElement(properties, "nvpair", id="m", name="maintenance-mode", value="true")
     (told,) = [p for p in problems_of(snapshot_of(cib, when=NOW).board) if p.node == "node2" and p.kind == "node"]
-    assert "not fenced, as the cluster is in maintenance" in told.what and told.remedy == "maintenance off"
+    assert (
+        "not fenced and its resources are not recovered, as the cluster is in maintenance" in told.what
+        and told.remedy == "maintenance off"
+    )
 
 
 def test_who_is_without_quorum_is_not_to_declare_the_others_dead() -> None:
@@ -290,8 +297,8 @@ def test_what_runs_twice_and_is_left_so_is_the_first_problem() -> None:
     board = replace(board, resources=tuple(twice if r.id == "db" else r for r in board.resources))
     first, *others = problems_of(board)
     assert first.text == (
-        "db runs on node2 node3 at once, which may destroy its data: stop it by hand on all but one, then "
-        "`resource cleanup db`"
+        "db is active on node2 node3 at the same time, which may corrupt its data: "
+        "stop it manually on all but one node, then run `resource cleanup db`"
     )
     assert not [each for each in others if "resource db" in each.what]
 
@@ -301,10 +308,10 @@ def test_a_node_whose_health_keeps_services_off_is_told_with_what_ends_that() ->
     text = cib(primitive("web"), config=options(node_health_strategy="migrate-on-red"), states=states)
     board = build_board(fromstring(text))
     (told,) = [problem for problem in problems_of(board) if problem.kind == "node"]
-    assert told.what == "n1 is not healthy, and takes nothing over (#health-disk=red)"
+    assert told.what == "n1 is unhealthy and unavailable for failover (#health-disk=red)"
     assert told.remedy == "node status-attr n1 delete '#health-disk'"
     (said,) = explain_node(fromstring(text), "n1").answers
-    assert said.text == "n1 takes no services" and said.causes[0].remedy == told.remedy
+    assert said.text == "n1 does not accept resources" and said.causes[0].remedy == told.remedy
     ignored = build_board(fromstring(text.replace("migrate-on-red", "none")))
     assert not [problem for problem in problems_of(ignored) if problem.kind == "node"]
 

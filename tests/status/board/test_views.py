@@ -81,13 +81,13 @@ def test_failures_and_problems(cib: etree._Element) -> None:
     assert failure.operation == "monitor"
     assert (failure.result, failure.reason) == ("Not running", "it went away")
     assert [problem.text for problem in problems_of(board)] == [
-        "fencing is enabled and nobody can be fenced: nothing is started or moved"
-        "; `help Fencing` tells how to set it up",
-        "site does not run; `why site` tells why",
+        "fencing is enabled but no fence device is configured: nothing is started or moved"
+        "; `help Fencing` explains how to set it up",
+        "site is not running; `why site` shows the reason",
         "resource db failed on node1 (monitor: Not running, it went away)"
-        "; `resource cleanup db` once the cause is gone",
+        "; fix the cause, then run `resource cleanup db`",
         "node3 is offline: `cluster start node3` brings it back",
-        "web prefers node1 (cli-prefer-web): `resource clear web` ends it",
+        "web prefers node1 (cli-prefer-web): `resource clear web` removes the constraint",
     ]
 
 
@@ -105,16 +105,16 @@ def test_a_node_whose_fencing_failed_has_a_way_out(cib: etree._Element) -> None:
         cib.findall("status/node_state")[1].set(name, "0")
     failed = FencingEvent("node2", "reboot", "failed", "", "node1", "crmd", 1700000050)
     for fencing, said in (
-        ((), "it waits to be fenced; if that does not end, make sure that it is off"),
-        ((failed,), "then `node clearstate node2`"),
-        ((replace(failed, state="pending"), failed), "fencing of node2 is pending, asked for by crmd@node1"),
+        ((), "it is waiting to be fenced; if this persists, make sure that it is powered off"),
+        ((failed,), "run `node clearstate node2`"),
+        ((replace(failed, state="pending"), failed), "fencing of node2 is pending, requested by crmd@node1"),
     ):
         about = [
             p.text for p in problems_of(build_board(cib, DaemonState(fencing), now=1700000100)) if p.subject == "node2"
         ]
         assert (
             len(about) == 1
-            and about[0].startswith("node2 is UNCLEAN, nobody knows what runs there: ")
+            and about[0].startswith("node2 is UNCLEAN and may still be running resources: ")
             and said in about[0]
         ), about
 
@@ -142,7 +142,7 @@ def test_a_resource_that_its_agent_refuses_everywhere_needs_attention(cib: etree
         'operation_key="site_monitor_0" operation="monitor" call-id="11" rc-code="2" op-status="0" interval="0" '
         'transition-key="4:1:7:u" transition-magic="0:2;4:1:7:u" on_node="{}"/></lrm_resource>'
     )
-    wanted = "resource site can run nowhere: "
+    wanted = "resource site cannot run on any node: "
     first, second = cib.findall("status/node_state")[:2]
     first.find("lrm/lrm_resources").append(parse(probe.format("node1")))
     assert not [p for p in problems_of(build_board(cib, now=1700000100)) if wanted in p.text]
@@ -164,8 +164,8 @@ def test_a_node_that_is_not_reset_although_the_cluster_counts_on_it(cib: etree._
         )
     )
     told = [problem.what for problem in problems_of(build_board(cib, now=1700000100))]
-    assert "no watchdog resets node2: what runs there waits when the node is lost" in told
-    assert not any("nobody can be fenced" in one for one in told)
+    assert "no watchdog is active on node2: if the node is lost, its resources cannot fail over" in told
+    assert not any("no fence device is configured" in one for one in told)
 
 
 @pytest.mark.parametrize(

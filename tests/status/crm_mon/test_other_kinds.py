@@ -23,9 +23,9 @@ in_ccm="1" crmd="1" join="member" expected="member"/></status></cib>"""
     ("feature_set", "version", "told"),
     [
         (FEATURE_SET, "3.0.0-hashell", []),
-        ("3.16.1", "3.0.0-hashell", ["keeps to feature set 3.16.1"]),
-        ("3.16.1", "2.1.5-a3f44794f94", ["keeps to feature set 3.16.1", "n1 leads, a node of Pacemaker's"]),
-        (FEATURE_SET, "3.0.0-3.0.0", ["n1 leads"]),
+        ("3.16.1", "3.0.0-hashell", ["feature set is held at 3.16.1"]),
+        ("3.16.1", "2.1.5-a3f44794f94", ["feature set is held at 3.16.1", "the DC n1 runs Pacemaker"]),
+        (FEATURE_SET, "3.0.0-3.0.0", ["the DC n1 runs Pacemaker"]),
     ],
 )
 def test_what_is_told(feature_set: str, version: str, told: list[str]) -> None:
@@ -39,11 +39,15 @@ def test_what_is_told(feature_set: str, version: str, told: list[str]) -> None:
 @pytest.mark.parametrize(
     ("place", "pair", "told"),
     [
-        ("node", '<nvpair id="hashell-migration-standby-1-hashell-1" name="standby" value="on"/>', "n1 has its turn"),
+        (
+            "node",
+            '<nvpair id="hashell-migration-standby-1-hashell-1" name="standby" value="on"/>',
+            "migration of n1 is in progress",
+        ),
         (
             "crm_config",
             '<nvpair id="hashell-migration-maintenance-hashell-1" name="maintenance-mode" value="true"/>',
-            "left alone",
+            "resources are unmanaged",
         ),
         ("node", '<nvpair id="nodes-1-standby" name="standby" value="on"/>', ""),
     ],

@@ -41,7 +41,7 @@ def test_files_are_written(tmp_path: Path) -> None:
 @pytest.mark.usefixtures("library")
 @pytest.mark.parametrize("name", ["../outside", "/tmp/outside", "node1/../../outside"])
 def test_nothing_is_written_elsewhere(tmp_path: Path, name: str) -> None:
-    with tarfile.open(fileobj=packed(name)) as tar, pytest.raises(tarfile.TarError, match="elsewhere"):
+    with tarfile.open(fileobj=packed(name)) as tar, pytest.raises(tarfile.TarError, match="outside the target"):
         unpack(tar, tmp_path / "here")
     assert not (tmp_path / "outside").exists()
 

@@ -93,8 +93,8 @@ def test_all_nodes_answer_with_their_files(tmp_path: Path, ssh: Path) -> None:
     [
         ("frozen", "no answer in 5 s"),
         ("locked", "cannot be reached: Permission denied (publickey)."),
-        ("bare", "there is no python3"),
-        ("cut", "its answer broke off"),
+        ("bare", "python3 is not in the PATH"),
+        ("cut", "transfer was interrupted"),
         ("mute", "no answer in 1 s"),
     ],
 )

@@ -166,11 +166,11 @@ def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:
         line.partition(" s  ")[2] for line in render_timeline(only(lines(text + failing)), "text").splitlines()[-6:-1]
     ]
     assert told == [
-        "node1  asks to fence node2",
+        "node1  requests fencing of node2",
         "node3  node2 could not be fenced",
-        "node1  asks to fence node2",
+        "node1  requests fencing of node2",
         "node1  node2 could not be fenced",
-        "node1  somebody confirms that node2 is off",
+        "node1  node2 is manually confirmed down",
     ]
 
 
@@ -340,7 +340,7 @@ def test_a_second_loss_before_the_first_is_over_is_the_same_outage(when: str, aw
     assert [step.who for step in loss.taken_over()] == ["node1"]
     text = render_timeline(loss, "text")
     assert f"{away:.2f} s on 2026-12-23 17:45:15.131: node2 and node3 were lost" in text.splitlines()[0]
-    assert "new ring without node3" in text and "later" not in text
+    assert "new membership without node3" in text and "later" not in text
 
 
 def test_what_ran_on_the_node_that_was_lost_second_was_down_since_then() -> None:
@@ -397,7 +397,7 @@ def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
 def test_several_nodes_are_spoken_of_as_several() -> None:
     both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
     text = render_timeline(only(both), "text")
-    for said in ("node2 and node3 were lost", "node3 are missed", "node3 are silent for certain", "node3 are back"):
+    for said in ("node2 and node3 were lost", "node3 are missing", "node3 are blocked", "node3 are back"):
         assert f"{said} " in f"{text.replace(chr(10), ' ')} "
 
 
@@ -482,7 +482,7 @@ BACK_IN_TIME = "".join(OURS.splitlines(keepends=True)[:14]) + "".join(
 def test_a_node_that_is_back_takes_over_from_the_next_one() -> None:
     (loss,) = find_losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
     told = render_timeline(loss, "text")
-    assert told.startswith("web-ip was down for 1.48 s") and "node2 is not fenced, as it is back" in told
+    assert told.startswith("web-ip was down for 1.48 s") and "node2 rejoined, fencing cancelled" in told
 
 
 def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off() -> None:
@@ -491,4 +491,4 @@ def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off()
         for one in merge_cluster_events(lines(BACK_IN_TIME), NAMES)
         if one.kind != "resource"
     ]
-    assert told == ["15 node2 was lost", "15 node2 is cut off, and has no quorum", "22 node3 was lost"]
+    assert told == ["15 node2 was lost", "15 node2 is isolated and has no quorum", "22 node3 was lost"]

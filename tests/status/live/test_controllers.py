@@ -35,16 +35,16 @@ async def test_a_dc_that_hangs_is_the_first_problem(monkeypatch: pytest.MonkeyPa
     with contextlib.suppress(asyncio.CancelledError):
         await task
     first, *others = problems_of(watch.told(board))
-    assert first.what == "the DC node1 does not answer: nothing is decided, started or repaired"
+    assert first.what == "the DC node1 is not responding: no resources are started or recovered"
     assert first.since and first.remedy == "corosync diff", "the ring may be the cause, and the DC well"
     assert "Only if there is none, fence node1" in first.text
-    assert not [each for each in others if "answer" in each.what]
+    assert not [each for each in others if "not responding" in each.what]
     successor = replace(board, dc="node2")
     assert watch.told(successor) == successor
 
 
 def test_another_node_whose_controller_hangs_is_told_by_its_name() -> None:
     board = build_board(cluster(lost=3), now=NOW)
-    told = [each.what for each in problems_of(with_hung_controller(board, "node2")) if "answer" in each.what]
-    assert told == ["crmd does not answer on node2"]
+    told = [each.what for each in problems_of(with_hung_controller(board, "node2")) if "not responding" in each.what]
+    assert told == ["crmd is not responding on node2"]
     assert with_hung_controller(board, None) == with_hung_controller(board, "node3") == board

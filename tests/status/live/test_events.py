@@ -80,7 +80,7 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
     new = replace(new, have_quorum=False)
     events = [*events_between(old, new, NOW - 60), *events_between(new, new, NOW)]
     since = {p.what: p.since for p in add_start_times(problems_of(new), events)}
-    no_quorum = "this partition has no quorum: everything is to be stopped"
+    no_quorum = "this partition has no quorum: all resources must stop"
     assert since["node1 is offline"] == since[no_quorum] == int(NOW - 60)
     disabled = replace(new, stonith_enabled=False, dc="")
     since = {p.what: p.since for p in add_start_times(problems_of(disabled), events)}
@@ -96,8 +96,8 @@ def test_who_only_says_that_a_node_is_down_has_not_fenced_it() -> None:
     down.find("status/node_state[@uname='node3']").remove(down.find("status/node_state[@uname='node3']/lrm"))
     board = build_board(down, DaemonState((said,)), now=NOW)
     (event,) = [event for event in events_of(cluster(), board) if event.kind == "fencing"]
-    assert event.text == "node3 was confirmed by hand to be down, on node1: no device has switched it off"
-    assert "node3 was confirmed by hand to be down, and is offline" in [each.what for each in problems_of(board)]
+    assert event.text == "node3 was confirmed by hand to be down, on node1: no fence device was used"
+    assert "node3 was confirmed by hand to be down and is offline" in [each.what for each in problems_of(board)]
     story = build_fencing_details(said)
     assert "fenced" not in story.text() and story.title == "Who confirmed that node3 was down?"
 

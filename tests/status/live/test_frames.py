@@ -41,7 +41,7 @@ def test_the_original_s_list_of_fencing_is_understood() -> None:
 
 
 def test_what_is_no_frame_is_refused_with_its_beginning() -> None:
-    with pytest.raises(HashellError, match="db1 sends was refused: it is no look at a cluster: Welcome to db1"):
+    with pytest.raises(HashellError, match="db1 was refused: not a valid cluster status: Welcome to db1"):
         list(Frames("db1").feed(b"Welcome to db1!\n<cib/>\0"))
 
 

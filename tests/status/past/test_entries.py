@@ -31,7 +31,7 @@ def test_what_the_logs_tell_the_monitor_does_not_tell_again() -> None:
     ]
     seen = [
         EventId.FENCING_SUCCEEDED.create(
-            "fencing (reboot) of node3 succeeded, asked for by node1", when=19.0, node="node3"
+            "fencing (reboot) of node3 succeeded, requested by node1", when=19.0, node="node3"
         ),
         EventId.RESOURCE_CHANGED.create("web: Stopped → Started on node1", when=25.0, resource="web"),
         EventId.CONFIGURATION_CHANGED.create("configuration changed to version 0.9.0", when=40.0),

@@ -48,9 +48,9 @@ def test_changes_decisions_nodes_and_services_are_there(moments: list[TimelineEn
 
 def test_a_moment_is_explained(past: Past, moments: list[TimelineEntry]) -> None:
     change = "\n".join(explain_entry(past, the(moments, "stonith-enabled=true")))
-    assert "What was changed" in change and "stonith-enabled=true" in change and "-" in change
+    assert "Configuration changes" in change and "stonith-enabled=true" in change and "-" in change
     failure = "\n".join(explain_entry(past, the(moments, "db FAILED")))
-    assert "What the cluster did about it" in failure and "db_monitor_10000" in failure
+    assert "Resulting actions" in failure and "db_monitor_10000" in failure
     loss = "\n".join(explain_entry(past, the(moments, "node3 was lost")))
     assert "confirmed by fencing" in loss
 
@@ -61,7 +61,7 @@ def test_a_state_is_that_after_what_happened(past: Past) -> None:
     at_once = state_at(inputs, NOW - AGO - 1)
     assert at_once is not None and "pe-input-2" in at_once.words
     at_rest = state_at(inputs, NOW - AGO - 80_000)
-    assert at_rest is not None and "had decided it" in at_rest.words and "pe-input-1" in at_rest.words
+    assert at_rest is not None and "expected outcome" in at_rest.words and "pe-input-1" in at_rest.words
     text = "\n".join(compare_states(at_rest, at_once))
     assert "db has a problem: FAILED" in text
     assert "+    stonith-enabled=true" in text or "stonith-enabled=true" in text.partition("Configuration")[2]

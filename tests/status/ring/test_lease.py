@@ -23,7 +23,7 @@ def lease(text: str, view: LeaseView) -> LeaseView:
         ("property stonith-enabled=false", "stonith-enabled=false"),
         ("property no-quorum-policy=freeze", "no-quorum-policy=freeze"),
         ("primitive web nginx meta maintenance=true", "web is in maintenance"),
-        ("rsc_defaults is-managed=false", "all that is configured is not managed"),
+        ("rsc_defaults is-managed=false", "all resources are not managed"),
     ],
 )
 def test_what_is_against_a_lease_is_named(text: str, reason: str) -> None:

@@ -48,6 +48,6 @@ def test_both_are_problems_with_the_command_that_ends_them() -> None:
         replace(board, lists=NodeLists((*names, "node9"), names)),
         replace(board, lists=NodeLists(names, (*names, "node9"))),
     ]
-    for one, says in zip(half, ("node9 has not joined", "node9 is out of corosync.conf")):
+    for one, says in zip(half, ("node9 has not joined", "node9 was removed from corosync.conf")):
         (problem,) = [each for each in problems_of(one) if each not in others]
         assert problem.what.startswith(says) and problem.remedy == "cluster remove node9"

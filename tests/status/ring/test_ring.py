@@ -45,20 +45,20 @@ def seen(config: dict[str, object] | None = None, connected: bool = True, **stat
 
 
 def test_a_sound_ring_is_praised() -> None:
-    assert advice(seen()) == "the ring is well: 3 of 3 nodes, nothing lost"
+    assert advice(seen()) == "the ring is healthy: 3 of 3 nodes, no significant packet loss"
 
 
 @pytest.mark.parametrize(
     ("stats", "words"),
     [
-        (STALL, "this node did not run for 3.4 s, longer than the token timeout of 1.6 s: others had the processor"),
+        (STALL, "this node stalled for 3.4 s, longer than the token timeout of 1.6 s: others had the processor"),
         ({LINK + "connected": 0}, "link 0 to node2 (10.0.0.1 -> 10.0.0.2) is down"),
-        ({"stats.hashell.ignored.key": 7}, "7 packets signed with another key"),
-        ({"stats.hashell.ignored.duplicate-id": 1}, "uses a node id of this ring"),
+        ({"stats.hashell.ignored.key": 7}, "7 packets signed with a different key"),
+        ({"stats.hashell.ignored.duplicate-id": 1}, "duplicate node id"),
         ({LINK + "rx_pong_packets": 78}, "loses 20 % of its packets"),
         ({"stats.hashell.node2.link0.loss_permille": 100}, "loses 10 % of its packets"),
-        ({LINK + "latency_ave": 80_000}, "80 ms there and back"),
-        ({LINK + "mtu": 552}, "carries only 552 bytes"),
+        ({LINK + "latency_ave": 80_000}, "round trip of 80 ms"),
+        ({LINK + "mtu": 552}, "MTU of only 552 bytes"),
         ({"stats.srp.continuous_gather": 30}, "cannot agree"),
     ],
 )
@@ -74,26 +74,28 @@ def test_a_node_that_hears_nobody_may_be_the_only_one_that_runs() -> None:
         )
 
     nobody = {(node, link): False for node in (2, 3) for link in (0, 1)}
-    assert heard(nobody).startswith("no other node answers: `hashell cluster start node2` starts one that is off")
+    assert heard(nobody).startswith(
+        "no other node answers: `hashell cluster start node2` starts that node if it is stopped"
+    )
     assert heard({**nobody, (2, 1): True, (3, 1): True}).startswith("link 0 is down to every node")
 
 
 def test_a_stall_comes_before_the_links_it_took_down() -> None:
-    assert advice(seen(**{**STALL, LINK + "connected": 0})).startswith("this node did not run")
+    assert advice(seen(**{**STALL, LINK + "connected": 0})).startswith("this node stalled")
 
 
 def test_an_old_stall_is_history() -> None:
-    assert "did not run" not in advice(seen(**{**STALL, "stats.hashell.stall.since_ms": 7_200_000}))
+    assert "stalled" not in advice(seen(**{**STALL, "stats.hashell.stall.since_ms": 7_200_000}))
 
 
 def test_a_node_that_is_not_there_is_named() -> None:
-    assert advice(seen({"runtime.members.3.status": "left"})) == "node3 is not in the ring: start it there"
+    assert advice(seen({"runtime.members.3.status": "left"})) == "node3 is not in the ring: start the cluster there"
 
 
 def test_a_quiet_ring_keeps_its_token() -> None:
     proposal = propose(seen())
     assert (proposal.token, proposal.effective, proposal.changes) == (1000, 1650, False)
-    assert "stays" in output.tune_text(proposal)
+    assert "keep 1000 ms" in output.tune_text(proposal)
 
 
 def late(usual: int, worst: int, minutes: int = 60) -> dict[str, object]:
@@ -113,13 +115,13 @@ def test_a_single_event_raises_no_token_and_keeps_it_from_falling() -> None:
         assert not propose(seen({**FLAT, "totem.token": 1000}, **stats)).changes
     assert propose(seen({**FLAT, "totem.token": 1000}, **late(5, 5))).token == 300
     kept = propose(seen({**FLAT, "totem.token": 1000}, **once)).reasons[0]
-    assert kept.startswith("the worst single event below needs 1.6 s") and kept.endswith("an hour after it")
+    assert kept.startswith("the worst single event below needs 1.6 s") and kept.endswith("an hour after that event")
 
 
 def test_what_happens_in_most_minutes_asks_for_a_longer_token() -> None:
     proposal = propose(seen(FLAT, **late(120, 150)))
-    assert proposal.token == 500 and "120.0 ms late" in proposal.reasons[0]
-    assert "in the last 60 min" in proposal.reasons[-1]
+    assert proposal.token == 500 and "at most 120.0 ms" in proposal.reasons[0]
+    assert "the last 60 min" in proposal.reasons[-1]
     text = output.tune_text(proposal)
     assert "hashell corosync set totem.token 500\n" in text and text.endswith("hashell corosync reload")
     slow = {**late(5, 5), LINK + "latency_max": 400_000, "stats.hashell.node2.link0.trip_usual_us": 200_000}
@@ -128,7 +130,7 @@ def test_what_happens_in_most_minutes_asks_for_a_longer_token() -> None:
 
 def test_nothing_is_proposed_before_enough_was_measured() -> None:
     proposal = propose(seen(FLAT, **late(200, 200, minutes=3)))
-    assert not proposal.changes and "3 min so far" in proposal.reasons[0]
+    assert not proposal.changes and "only 3 min" in proposal.reasons[0]
 
 
 def test_a_token_that_is_too_long_is_shortened() -> None:
@@ -149,9 +151,9 @@ def test_loss_asks_for_more_retransmissions() -> None:
 
 def test_how_late_the_node_got_to_run_is_shown_where_it_is_known() -> None:
     ring = seen(**{"stats.hashell.late_us": 12_340})
-    assert "this node got to run 12.3 ms late at worst within the last hour" in output.status_text(ring)
+    assert "scheduling delay on this node in the last hour: 12.3 ms" in output.status_text(ring)
     assert etree.fromstring(output.status_xml(ring)).get("late") == "0.012340"
-    assert " late " not in output.status_text(seen())
+    assert "scheduling delay" not in output.status_text(seen())
 
 
 def test_forms_say_the_same() -> None:

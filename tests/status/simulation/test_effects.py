@@ -57,7 +57,7 @@ def test_a_site_is_told_by_its_address_when_a_part_of_it_stops_or_moves() -> Non
     placement.prefer(moved, "web", "n2")
     assert effects(wanted, stopped.root, "web-server", ("Stop",)) == ["web (192.0.2.9) is no longer served"]
     said = effects(wanted, moved.root, "web", ("Move",))
-    assert said == ["web (192.0.2.9) is interrupted for a moment"]
+    assert said == ["web (192.0.2.9) is briefly interrupted"]
 
 
 def test_what_happens_anyway_is_no_effect() -> None:

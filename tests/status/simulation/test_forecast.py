@@ -94,7 +94,7 @@ def test_a_fence_device_that_the_draft_deletes_fences_nobody() -> None:
     assert not [line for line in node_loss_table(root) if "would be down" in line]
     power = root.find("configuration/resources/primitive[@id='power']")
     power.getparent().remove(power)
-    assert node_loss_table(root)[-1] == "Worst: loss of n1: web would be down, because nothing fences n1."
+    assert node_loss_table(root)[-1] == "Worst: loss of n1: web would be down, because n1 cannot be fenced."
 
 
 def test_a_process_answers_one_question_after_the_other() -> None:
@@ -149,7 +149,7 @@ def test_what_waits_for_a_new_primary_is_not_said_to_be_gone_for_good() -> None:
     web = "primitive web ocf:pacemaker:Dummy\n"
     db = "primitive db ocf:pacemaker:Stateful\nclone db-clone db meta promotable=true\n"
     rule = "colocation web-with-db inf: web db-clone:Promoted\n"
-    led = "db-clone is promoted once its agent asks for that"
+    led = "db-clone is promoted only after it starts and its agent requests it"
     for before, wanted, is_told in (
         (web, web + db + rule, True),
         (web, web + db, False),

@@ -51,7 +51,7 @@ def test_the_loss_of_a_node_is_foreseen_as_it_comes() -> None:
     world = SlowDevice()
     prospect = lose_node(seen(world), "n2", LEASE)
     foreseen = {each.id: each.nodes for each in prospect.after.board.resources if each.id in SERVICES}
-    told = {line.split()[0]: "without service" in line for line in prospect.lines if "when its node is lost" in line}
+    told = {line.split()[0]: "unavailable" in line for line in prospect.lines if "when its node is lost" in line}
     world.crash(2)
     world.tell(2)
     world.run(5)
@@ -66,5 +66,5 @@ def test_why_knows_where_a_service_is_that_was_taken_over() -> None:
     (host,) = world.holders("web")
     for silent in ((), (2,)):
         lines = explain_resource(seen(world), "web", silent=silent).lines()
-        assert lines[0] == f"web runs on n{host} already."
+        assert lines[0] == f"web already runs on n{host}."
         assert lines[1].startswith(f"web runs on n{host} and stays there")

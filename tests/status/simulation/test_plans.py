@@ -40,10 +40,10 @@ def test_what_no_device_is_for_is_not_fenced_and_its_services_stay() -> None:
     plan = plan_of(parse(text))
     assert not plan.fencing and not plan.disturbed and list(plan.condemned) == ["n2"]
     assert plan.lines()[1:3] == [
-        "  Cannot fence n2 'peer is no longer part of the cluster; no device is for it'",
+        "  Cannot fence n2 'peer is no longer part of the cluster; no device covers it'",
         "  start    power  (n1)",
     ]
-    assert "as nothing fences n2 (blocked)" in plan.lines()[3]
+    assert "as n2 cannot be fenced (blocked)" in plan.lines()[3]
 
 
 def test_who_has_a_lost_node_fenced_interrupts_nobody() -> None:

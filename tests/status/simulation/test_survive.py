@@ -62,7 +62,7 @@ def test_what_runs_on_a_node_that_nothing_fences_stays_down() -> None:
     survival, found = survived(text.replace('name="stonith-enabled" value="false"', 'name="x" value="y"'))
     assert found["loss of n1"].down == ["web"] and not found["loss of n2"].down
     worst = table_lines(survival, rank(list(found.values())))[-1]
-    assert "web would be down" in worst and worst.endswith(", because nothing fences n1.")
+    assert "web would be down" in worst and worst.endswith(", because n1 cannot be fenced.")
 
 
 def test_a_failure_restarts_what_depends_on_it() -> None:

@@ -47,7 +47,7 @@ def test_what_only_the_lost_node_could_run_is_named() -> None:
     constraints = bound.format("n2") + bound.replace('"l"', '"m"').format("n3")
     running = state(1, ran("web")) + state(2) + state(3)
     assert lose_node(parse(made(primitive("web"), constraints, nodes=3, states=running)), "n1").lines == (
-        "web runs on no node then",
+        "web stays down",
     )
 
 
@@ -63,6 +63,6 @@ def test_where_nodes_have_a_lease_it_says_what_waits_for_the_device() -> None:
     running = cib(f"{SITE}{DISK}\nprimitive device stonith:fence_x", HERE, started, history("device"))
     lines = lose_node(running, "n1", LeaseView("held", seconds=0.3)).lines
     told = {line.partition(" when its node is lost")[0] for line in lines if "when its node is lost" in line}
-    assert told == {"site is without service for about 0.4 s", "disk waits for device"}
+    assert told == {"site is unavailable for about 0.4 s", "disk waits for device"}
     for prospect in (lose_node(running, "n1"), fail_resource(running, "web", "n1")):
         assert not any("when its node is lost" in line for line in prospect.lines)

@@ -44,7 +44,7 @@ def test_what_would_come_along_is_not_forbidden() -> None:
 def test_a_node_on_which_a_companion_fails_is_told_with_its_reason() -> None:
     bans = location("a", "web", 1) + location("b", "web", 3)
     said = why(cib(SITE, bans, nodes=3, states=ON_N2), "ip")
-    assert said[1] == "- n2 is the only node that can run it and what has to run with it now:"
+    assert said[1] == "- n2 is the only node that can run it and its colocated resources now:"
     assert said[2:4] == [
         "- web has to run with it and cannot run on n1:",
         "- a location constraint keeps it off n1  [a]",
@@ -62,7 +62,7 @@ def test_a_companion_that_only_stays_has_no_wish() -> None:
 def test_a_negative_score_is_a_wish() -> None:
     wish = location("a", "web", 1, "-100")
     said = why(cib(primitive("web"), wish, states=state(1) + state(2, ran("web"))), "web")
-    assert said[1] == "- n2 has the highest score, 0; n1 has -100, and below 0 it runs nowhere:"
+    assert said[1] == "- n2 has the highest score, 0; n1 has -100, and a negative score excludes a node:"
 
 
 def test_a_companion_that_is_stopped_in_part() -> None:
@@ -70,4 +70,4 @@ def test_a_companion_that_is_stopped_in_part() -> None:
     text = cib(clone("all", parts, interleave="true") + clone("fs", primitive("mount"), interleave="true"),
                colocation("c", "fs", "all"))  # fmt: skip
     said = " ".join(why(text, "fs"))
-    assert "of which disk is stopped" in said and "its target-role is Stopped" in said
+    assert "whose member disk is stopped" in said and "its target-role is Stopped" in said

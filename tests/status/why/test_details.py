@@ -24,7 +24,7 @@ def test_the_story_of_a_failed_resource_quotes_the_log_and_names_what_helps() ->
 
     shot = snapshot_of(cluster(db_failed=True), when=NOW)
     story = build_resource_details(shot, "db", logs=logs)
-    assert "it said: the database is gone" in story.text() and "a line of the log" in story.text()
+    assert "reason: the database is gone" in story.text() and "a line of the log" in story.text()
     assert asked == [(("db",), 1_700_000_020.0)]
     assert any(command.startswith("resource cleanup db") for command in story.commands)
 
@@ -55,7 +55,7 @@ def test_the_configuration_is_shown_in_the_crm_language() -> None:
 def test_who_has_come_from_a_lost_node_says_so() -> None:
     fenced = FencingEvent("node3", "reboot", "success", "node1", "node1", "crmd.7", 1_700_000_000, "")
     told = build_resource_details(snapshot_of(cluster(), (fenced,), when=NOW), "ip").text()
-    assert "ip came to node1 on " in told and "after node3 was fenced" in told
+    assert "ip started on node1 on " in told and "after node3 was fenced" in told
     earlier = replace(fenced, when=fenced.when - 3600)
     assert "was fenced" not in build_resource_details(snapshot_of(cluster(), (earlier,), when=NOW), "ip").text()
 
@@ -67,8 +67,8 @@ def test_what_has_to_be_installed_first_is_named_before_the_commands() -> None:
 
 def test_an_agent_that_calls_a_stopped_service_an_error_is_told_what_to_answer() -> None:
     shot = snapshot_of(probed(status=0, rc=1))
-    assert shot.board.failures[0].reason.endswith("for what is stopped that has to be 7")
-    assert "has to be 7" in build_resource_details(shot, "web").sections[0][1][1]
+    assert shot.board.failures[0].reason.endswith("it must return 7 if the resource is stopped")
+    assert "must return 7" in build_resource_details(shot, "web").sections[0][1][1]
 
 
 def probed(status: int, rc: int) -> etree._Element:

@@ -54,11 +54,11 @@ def records(tmp_path: Path) -> Iterator[Records]:
 
 def test_it_is_told_who_asked_what_was_seen_what_became_of_the_services_and_how_long_it_took(records: Records) -> None:
     assert describe_fencing(FENCED, records) == [
-        "the cluster itself asked for it: n2 led it then",
-        "before that, this had been seen: peer is no longer part of the cluster",
-        "the cluster sent web to n2",
-        "db ran there and had nowhere to go",
-        "from the request to its end it took 11.0 s",
+        "requested by the cluster, whose DC was n2",
+        "the scheduler's reason: peer is no longer part of the cluster",
+        "the cluster assigned web to n2",
+        "db ran there, and no other node could take over",
+        "fencing took 11.0 s",
     ]
 
 
@@ -81,7 +81,7 @@ def test_who_leads_a_clone_instead_is_told_and_the_log_is_that_of_the_fencing(re
         os.utime(path, (WHEN - 10, WHEN - 10))
     os.utime(folder / "pacemaker.log", (WHEN + 60, WHEN + 60))
     kept = stored_records(folder.parent)
-    assert "disk was then to be promoted on n2" in describe_fencing(FENCED, kept)
+    assert "disk was then scheduled for promotion on n2" in describe_fencing(FENCED, kept)
     _, (_, told) = build_fencing_details(FENCED, kept, Replay(kept).log_lines).sections
     assert "n1 state is now lost" in "".join(told) and "requesting fencing" in "".join(told)
     assert not any("<node_state" in line for line in told)
@@ -91,12 +91,12 @@ def test_without_records_the_fencer_s_memory_is_told() -> None:
     by_hand = FencingEvent("n1", "off", "failed", "", "n2", "stonith_admin.7", WHEN, "no such plug")
     story = build_fencing_details(by_hand)
     assert story.title == "Why could n1 not be fenced?"
-    assert "no such plug" in story.text() and "somebody on n2 asked for it, with stonith_admin" in story.text()
+    assert "no such plug" in story.text() and "requested by a user on n2, with stonith_admin" in story.text()
 
 
 def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> None:
     told = describe_fencing(replace(FENCED, client="stonith_admin.7"), records)
-    assert "somebody on" in told[0] and not any("had been seen" in line for line in told)
+    assert "a user on" in told[0] and not any("scheduler's reason" in line for line in told)
 
 
 @pytest.mark.parametrize(("result", "when"), [("failed", WHEN), ("pending", 0)])
@@ -104,8 +104,8 @@ def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
     records: Records, result: str, when: int
 ) -> None:
     told = describe_fencing(replace(FENCED, state=result, when=when), records)
-    assert "web had to wait for it, to go to n2" in told
-    assert not any("sent" in line or "it took" in line for line in told)
+    assert "web had to wait for fencing before moving to n2" in told
+    assert not any("assigned" in line or "fencing took" in line for line in told)
 
 
 def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> None:
@@ -124,8 +124,8 @@ def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> Non
     log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
     os.utime(log, (WHEN + 300, WHEN + 300))
     told = describe_fencing(FENCED, stored_records(log.parent.parent))
-    assert "services were up again: web on n2 after 20.0 s" in told
-    assert "from the request to its end it took 10.0 s" in told
+    assert "resources recovered: web on n2 after 20.0 s" in told
+    assert "fencing took 10.0 s" in told
 
 
 def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> None:
@@ -139,4 +139,4 @@ def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> N
 def test_a_cursor_that_only_rests_there_has_no_log_read(records: Records, tab: str) -> None:
     shot = snapshot_of(parse(cib(primitive("web"), states=state(1) + state(2)).encode()), (FENCED,), when=WHEN)
     told = "\n".join(DetailRequest(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
-    assert "peer is no longer part of the cluster" in told and "it took" not in told
+    assert "peer is no longer part of the cluster" in told and "fencing took" not in told

@@ -25,7 +25,7 @@ def test_a_node_that_was_fenced_says_so_first_and_where_the_rest_is() -> None:
     assert first.startswith(
         f"node1 was fenced on {format_local_time(WHEN)} by node3 (peer is gone); `history failover node1`"
     )
-    assert asked == "  - the cluster itself asked for it: node2 led it then"
+    assert asked == "  - requested by the cluster, whose DC was node2"
     assert second.startswith("node1 is online and runs ")
     pending = replace(fenced("pending"), when=0, delegate="")
     assert explain_node(cluster(), "node1", [pending]).lines()[0].startswith("node1 is being fenced (peer is gone);")
@@ -37,7 +37,9 @@ def test_a_node_that_takes_nothing_says_why() -> None:
     for state in cib.iterfind("status/node_state[@uname='node1']"):
         state.attrib.update({"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"})
     lines = explain_node(cib, "node1").lines()
-    assert lines[0] == "node1 takes no services:" and "offline" in lines[1] and "cluster start node1" in lines[2]
+    assert (
+        lines[0] == "node1 does not accept resources:" and "offline" in lines[1] and "cluster start node1" in lines[2]
+    )
 
 
 def test_a_name_may_be_that_of_a_resource() -> None:

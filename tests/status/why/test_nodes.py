@@ -17,8 +17,8 @@ DEVICE = """<primitive id="power" class="stonith" type="fence_x"><instance_attri
     ("listed", "quorum", "said", "remedy"),
     [
         ("n1", "1", "it is being fenced", ""),
-        ("n2", "1", "no fencing device is for it (make sure it is off", "node clearstate n1"),
-        ("n1", "0", "without quorum the cluster does not fence it by itself", "corosync status"),
+        ("n2", "1", "no fencing device covers it (make sure it is powered off", "node clearstate n1"),
+        ("n1", "0", "the cluster does not fence it without quorum", "corosync status"),
     ],
 )
 def test_only_who_has_quorum_is_to_declare_a_node_dead(listed: str, quorum: str, said: str, remedy: str) -> None:

@@ -33,7 +33,7 @@ def test_a_start_that_is_under_way_is_told_with_its_beginning_and_its_end() -> N
     )
     operation = root.find("status//lrm_rsc_op")
     operation.attrib.update(started | {"transition-magic": f"-1:193;{operation.get('transition-key')}"})
-    said = f"www is being started on n1 since {format_clock(NOW - 9, NOW)}, which may take 40 s"
+    said = f"www is being started on n1 (since {format_clock(NOW - 9, NOW)}, timeout 40 s)"
     assert first(root, "www").startswith(said)
 
 
@@ -73,7 +73,7 @@ def test_what_is_probed_is_not_said_to_be_stopped() -> None:
     root = etree.fromstring(cib(primitive("www"), states=state(1, ran("www", "monitor", rc=193)) + state(2)))
     operation = root.find("status//lrm_rsc_op")
     operation.attrib.update({"op-status": "-1", "transition-magic": f"-1:193;{operation.get('transition-key')}"})
-    said = "nobody knows yet if www runs: it is being probed on n1; if it runs nowhere, it is started on n"
+    said = "the state of www is not known yet: it is being probed on n1; if it is stopped, it will be started on n"
     assert first(root, "www").startswith(said)
 
 
@@ -81,7 +81,7 @@ def test_without_quorum_nothing_is_said_to_be_started() -> None:
     root = without(cluster(lost=2), "db")
     root.set("have-quorum", "0")
     assert first(root, "db").startswith(
-        "db is stopped: it is to run on node3, but cannot be started: there is no quorum"
+        "db is stopped: it is assigned to node3, but cannot be started: there is no quorum"
     )
 
 

@@ -135,4 +135,4 @@ def test_unknown_names(ask: str, said: str) -> None:
 def test_what_was_taken_over_before_the_fencing_is_said_to_run() -> None:
     both = state(1, ran("web"), online=False) + state(2, ran("web"))
     text = cib(primitive("web") + FENCE, states=both, config=options(stonith_enabled="true"))
-    assert explain_resource(parse(text), "web", now=from_epoch(NOW)).lines()[0] == "web runs on n2 already."
+    assert explain_resource(parse(text), "web", now=from_epoch(NOW)).lines()[0] == "web already runs on n2."

@@ -179,6 +179,8 @@ class Commits:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
                 increment = term.build_increment(own.version, "" if tally.legacy else own.fingerprint)
+                if not tally.legacy:
+                    increment.set(term.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
             case Verdict.COMMITTED:
                 return self._finish(label, Rc.OK, "")

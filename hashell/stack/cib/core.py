@@ -240,6 +240,7 @@ class CibCore:
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
         self.members = list(names)
+        self._issuer.answered.clear()
         self._transfers.retain_senders(() if fallen else names)  # a node that left may already be back
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
@@ -389,6 +390,9 @@ class CibCore:
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
         if request.op == "cib_apply_diff" and self.meetings.behind:  # nodes with a newer CIB would reject the patch
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
+        label = element.get(term.ALLOWED_BY)
+        if term.is_increment(element) and label and (request.source, label) not in self._issuer.answered:
+            return []
         if term.is_for_other_copy(element, self.document):
             return []
         # A clock that was set back must not suppress digests until it catches up.
@@ -534,6 +538,7 @@ class CibCore:
         if previous is not self.document and receipts.compute_fingerprint(previous) != receipts.compute_fingerprint(
             self.document
         ):
+            self._commits.partition.base_term = CibVersion.of(self.document).admin_epoch
             effects += self._commits.recheck(self.document)
         return effects
 

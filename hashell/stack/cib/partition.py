@@ -113,8 +113,8 @@ class Tally:
             return Verdict.COMMITTED
         if holders >= required and self.capable < self.needed:
             return Verdict.COMMITTED
-        # A member that lacks the change could outcount it within the same term, so a later term has to cover it.
-        is_covered = self.lead >= LEAD and self.own.version.admin_epoch > term
+        # A member that lacks the change may still apply an increment that the change overtook, so two must follow.
+        is_covered = self.lead >= LEAD and self.own.version.admin_epoch >= term + LEAD
         if holders >= required and is_covered and not self.is_outranked:
             return Verdict.COMMITTED
         failed = sum(bool(each.error) for each in self.matching)

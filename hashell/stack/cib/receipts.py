@@ -6,6 +6,7 @@ The request is a ping, so Pacemaker and older hashell releases answer it too, wi
 from __future__ import annotations
 
 import hashlib
+from collections import deque
 from dataclasses import dataclass, replace
 
 from lxml import etree
@@ -85,6 +86,7 @@ class ReceiptIssuer:
 
     def __init__(self) -> None:
         self.error = ""  #: why the last write failed
+        self.answered: deque[tuple[str, str]] = deque(maxlen=_MAX_OWED)  #: requesters and labels in this membership
         self._started = self._finished = 0
         self._owed: list[tuple[int, str, str, Receipt]] = []
 
@@ -102,6 +104,7 @@ class ReceiptIssuer:
 
     def issue(self, requester: str, label: str, cib: etree._Element, base_term: int) -> Effect:
         """Answer a request with the present state of `cib`."""
+        self.answered.append((requester, label))
         receipt = Receipt(CibVersion.of(cib), compute_fingerprint(cib), base_term)
         if self._finished == self._started:
             return _send(requester, label, replace(receipt, is_stored=not self.error, error=self.error))

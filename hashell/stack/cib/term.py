@@ -17,6 +17,8 @@ from hashell.stack.wire.cib import messages
 #: a majority, through an increment that reached no other node, but never two.
 LEAD = 2
 _MEANT_FOR = "cib_term_for"
+#: The label of the receipts that allowed an increment. It is void where they belong to an earlier membership.
+ALLOWED_BY = "cib_term_receipts"
 
 
 def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:

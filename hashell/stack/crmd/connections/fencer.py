@@ -81,7 +81,7 @@ class FencerConnection:
                 if not ok:
                     log.warning("fencing of %s: %s", asked.target, outcome.why)
         except FAILURES as error:
-            log.warning("fencing of %s: %s", asked.target, error or "no answer from the fencer")
+            log.warning("fencing of %s: %s", asked.target, str(error) or "no answer from the fencer")
         self._on_result(asked.token, ok, has_device)
 
     def _handle_notification(self, kind: str, element: etree._Element) -> None:

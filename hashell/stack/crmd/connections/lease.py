@@ -67,7 +67,7 @@ class LeaseConnection:
         except (*FAILURES, CorosyncError, CodecError) as error:
             log.warning(
                 "cannot block virtual IPs; they stay active until the membership daemon exits: %s",
-                error or "no answer in time",
+                str(error) or "no answer in time",
             )
 
     def _handle_cmap_change(self, change: Notify) -> None:
@@ -103,7 +103,7 @@ class LeaseConnection:
                 self._failed = False
             except (*FAILURES, CorosyncError, CodecError) as error:
                 if not self._failed:
-                    log.warning("cannot read the fencing lease state: %s", error or "no answer in time")
+                    log.warning("cannot read the fencing lease state: %s", str(error) or "no answer in time")
                 self._failed = True
                 state, silent = "", frozenset()
                 await self._disconnect()

@@ -98,3 +98,15 @@ async def test_nobody_is_silent_where_the_map_cannot_be_read() -> None:
     await until(lambda: told)
     assert told == [("", frozenset())]
     await link.close()
+
+
+async def test_a_timeout_is_logged_with_a_cause(
+    ring: FakeRing, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("hashell.stack.crmd.connections.lease._CMAP_TIMEOUT", 0)
+    told: Told = []
+    link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
+    link.read([])
+    await until(lambda: told)
+    await link.close()
+    assert "no answer in time" in caplog.text

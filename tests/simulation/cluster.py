@@ -242,7 +242,7 @@ class Cluster:
         if manager is not None and manager.ready:
             manager.clients[name] = user
             manager.core.client_opened(name)
-            manager.update_members("user", lambda: manager.perform(manager.core.client_request(name, 0, command, 0.0)))
+            manager.receive("user", lambda: manager.perform(manager.core.client_request(name, 0, command, 0.0)))
 
     def fence(self, victim: Node, through: Node) -> None:
         """A user has a node fenced."""
@@ -254,9 +254,7 @@ class Cluster:
         fencer.core.client_opened("user", 0)
         data = etree.Element("stonith_api_fence", st_target=victim.name, st_device_action="reboot")
         request = fencer_messages.command("st_fence", "1", fencer_messages.CallOption.ALLOW_SELF, 60.0, data)
-        fencer.update_members(
-            "user", lambda: fencer.perform(fencer.core.client_request("user", 0, request, fencer.now()))
-        )
+        fencer.receive("user", lambda: fencer.perform(fencer.core.client_request("user", 0, request, fencer.now())))
 
     def change(self, node_id: int) -> None:
         """One that does nothing, but can be told from others."""
@@ -285,9 +283,7 @@ class Cluster:
             return
         request = messages_of_attributes.request("update", "user", attr_name=name, attr_value=value)
         messages_of_attributes.set_all(request, {"attr_host": of.name, "attr_set_type": "instance_attributes"})
-        manager.update_members(
-            "user", lambda: manager.perform(manager.core.client_request("user", 0, request, manager.now()))
-        )
+        manager.receive("user", lambda: manager.perform(manager.core.client_request("user", 0, request, manager.now())))
 
     def set_standby(self, node: Node, standby: bool, through: int = 0) -> None:
         """Have a node put its services down, or take some again."""

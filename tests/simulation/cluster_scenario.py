@@ -102,7 +102,7 @@ class ClusterScenario:
             self._round()
         self._check_order()
 
-    def disconnect_if_source_changed(self, number: int) -> None:
+    def run_numbered_round(self, number: int) -> None:
         """One more round in a calm cluster; the number decides what happens."""
         self.random.seed(number)
         self.stories.tell(number)

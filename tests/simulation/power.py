@@ -78,7 +78,7 @@ class Power:
         for answer in untold:
             answer()
 
-    def reconcile(self) -> None:
+    def repair(self) -> None:
         """The device works as it should."""
         self.failing = self.hanging = self.delay = 0.0
         self.wrecks.clear()

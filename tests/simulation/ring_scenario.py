@@ -162,12 +162,12 @@ class Scenario:
             self.net.twice = self.random.choice((0.0, 0.05, 0.5))
             self._note(f"twice {self.net.twice}")
         elif choice in (11, 12) and len(up) > 1:
-            self._read_last_error(self.random.choice(up))
+            self._send_and_crash(self.random.choice(up))
         elif choice == 13:
-            self._resolve_address_conflict()
+            self._split_and_merge()
         self._burst(self.random.randrange(1, 8))
 
-    def _read_last_error(self, n: int) -> None:
+    def _send_and_crash(self, n: int) -> None:
         """What a node says is not heard by all. Others go on speaking, or nobody does, and it crashes."""
         self._note(f"last words of {n}")
         deaf = [x for x in self.members if x != n and self.random.random() < 0.6]
@@ -178,7 +178,7 @@ class Scenario:
         self.net.crash(n)
         self.net.missed.clear()
 
-    def _resolve_address_conflict(self) -> None:
+    def _split_and_merge(self) -> None:
         """Two parts hear each other again while their services still synchronise, or while some miss what was said."""
         order = self.random.sample(self.members, len(self.members))
         parts = order[: len(order) // 2], order[len(order) // 2 :]

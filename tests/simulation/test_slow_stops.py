@@ -97,7 +97,7 @@ def test_the_next_loss_does_not_wait_for_the_stop(monkeypatch, is_dc: bool) -> N
     stage = Stage(monkeypatch, is_dc=is_dc)
     stage.pull_cable("server")
     stage.net.run(4.0)
-    stage.cluster.power.reconcile()
+    stage.cluster.power.repair()
     (second,) = stage.serving()
     second.power_off()
     assert stage.down(4.0) < 1.0
@@ -118,7 +118,7 @@ def test_a_stop_that_fails_in_the_end_has_its_node_fenced(monkeypatch, is_dc: bo
     stage.pull_cable("db")
     stage.home.machine.broken["db", "stop"] = 1
     stage.net.run(5.0)
-    stage.cluster.power.reconcile()
+    stage.cluster.power.repair()
     assert stage.home.up and stage.net.run_until(lambda: not stage.home.up, SLOW)
 
 
@@ -138,8 +138,8 @@ def test_a_mute_address_that_waits_for_its_stop_has_not_failed(monkeypatch) -> N
     stage.prefer_home("site")
     stage.pull_cable("web")
     stage.net.run(5.0)
-    assert "joins by itself when it has stopped what nobody hears there: vip web" in stage.told(stage.home.name)
-    assert [notice.node for notice in notices_of(build_board(stage.cib())) if "cut off" in notice.what] == ["n2"]
+    assert "its expired lease blocks: vip web" in stage.told(stage.home.name)
+    assert [notice.node for notice in notices_of(build_board(stage.cib())) if "was isolated" in notice.what] == ["n2"]
     stage.net.run(SLOW)
     assert stage.cluster.holders("web") == [stage.home.name]
     assert not build_board(stage.cib()).failures
@@ -153,7 +153,7 @@ def test_the_stop_is_shown_and_named_as_the_cause(monkeypatch, slow: str) -> Non
     stopping = [(view.id, view.nodes) for view in build_board(stage.cib()).resources if view.role == "Stopping"]
     assert stopping == [(slow, ("n2",))]
     told = stage.told("db") if slow == "db" else repr(explain_resource(stage.cib(), "ip", "n2"))
-    assert {"db": "db is being stopped on n2", "server": "server is still going down on n2"}[slow] in told
+    assert {"db": "db is being stopped on n2", "server": "server is still stopping on n2"}[slow] in told
     assert "configure delete going" not in told
 
 
@@ -243,7 +243,7 @@ def test_without_a_second_answer_nothing_is_started_on_it_and_a_lost_node_is_fen
     )
     stage.pull_cable("db")
     stage.net.run(3.0)
-    stage.cluster.power.reconcile()
+    stage.cluster.power.repair()
     stage.cluster.nodes[3].power_off()
     assert stage.net.run_until(lambda: stage.cluster.judge.fencings["n3"] > 0, 3.0)
     assert stage.home.machine.changing.get("db") == "stop" and not stage.cluster.holders("app")

@@ -135,7 +135,7 @@ def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage)
     stage.net.heal()
     assert stage.net.run_until(lambda: bool(stage.primaries()), SLOW / 2)
     told = repr(explain_resource(stage.n2.processes["cib"].core.snapshot(), "database"))
-    assert "replica is still going down on n1" in told and "configure delete going" not in told
+    assert "replica is still stopping on n1" in told and "configure delete going" not in told
 
 
 @pytest.mark.parametrize("code", [OcfCode.PROMOTED, OcfCode.FAILED_PROMOTED])

@@ -61,7 +61,7 @@ class Trouble:
         self._net.delay = (0.0002, 0.001)
 
     def _mend_device(self) -> None:
-        self._cluster.power.reconcile()
+        self._cluster.power.repair()
 
     def _some_node(self, *, up: bool = True) -> Node | None:
         nodes = [node for node in self._cluster.nodes.values() if node.up is up]

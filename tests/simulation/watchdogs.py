@@ -54,10 +54,10 @@ class Watchdog:
         if fencer is not None and fencer.ready:
             resets_in = SECONDS * 1000 if guarded else 0
             core, now = fencer.core, fencer.now
-            fencer.update_members("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
+            fencer.receive("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
         if controller is not None and controller.ready:
             core_, now_ = controller.core, controller.now
-            controller.update_members("watchdog", lambda: controller.perform(core_.watchdog(guarded, now_())))
+            controller.receive("watchdog", lambda: controller.perform(core_.watchdog(guarded, now_())))
 
 
 class WatchdogScenario(ClusterScenario):

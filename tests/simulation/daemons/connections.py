@@ -222,7 +222,7 @@ class LeaseLink:
     def _ask(self, question: Callable[[RingProcess], None]) -> None:
         ring = self._controller.node.processes.get(RingProcess.name)
         if isinstance(ring, RingProcess) and ring.ready:
-            ring.update_members(self._controller.number, lambda: question(ring))
+            ring.receive(self._controller.number, lambda: question(ring))
 
     def _answer(self, ring: RingProcess) -> None:
         controller, (state, silent) = self._controller, ring.leases()
@@ -231,7 +231,7 @@ class LeaseLink:
         def tell() -> None:
             controller.perform(controller.core.lease(state, silent & self._lost, controller.now()))
 
-        controller.update_members(ring.number, tell)
+        controller.receive(ring.number, tell)
 
 
 class SchedulerLink:

@@ -96,7 +96,7 @@ class FencerProcess(Process):
         """Once for all changes that come together."""
         if not self._configuring:
             self._configuring = True
-            self.update_members("configuration", self._read)
+            self.receive("configuration", self._read)
 
     def _read(self) -> None:
         self._configuring = False
@@ -121,4 +121,4 @@ class FencerProcess(Process):
         self.world.power.run(self.node, asked.job, ended)
 
     def _fetch(self, asked: FetchMetadata) -> None:
-        self.update_members("agents", lambda: self.perform(self.core.metadata(asked.agent, _METADATA, self.now())))
+        self.receive("agents", lambda: self.perform(self.core.metadata(asked.agent, _METADATA, self.now())))

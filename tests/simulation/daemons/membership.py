@@ -66,7 +66,7 @@ class RingProcess(Process):
         self.world.net.crash(self.node.id)
         for process in list(self.node.processes.values()):
             if process.on_ring:
-                process.update_members("ring", lambda process=process: process.end(_DISCONNECTED))  # type: ignore[misc]
+                process.receive("ring", lambda process=process: process.end(_DISCONNECTED))  # type: ignore[misc]
         super().end(code)
 
     # -- the lease -------------------------------------------------------------------------------------------

@@ -90,7 +90,7 @@ class PeerLink:
     # -- of the ring daemon, each in its order ---------------------------------------------------------------
 
     def delivered(self, effect: DeliverCpg) -> None:
-        self._process.update_members("ring", partial(self._message, effect))
+        self._process.receive("ring", partial(self._message, effect))
 
     def _message(self, effect: DeliverCpg) -> None:
         head, _, text = effect.data.partition(b"\n")
@@ -103,7 +103,7 @@ class PeerLink:
             self._on_message(sender, element)
 
     def changed(self, effect: CpgConfchg) -> None:
-        self._process.update_members("ring", partial(self._group_changed, effect))
+        self._process.receive("ring", partial(self._group_changed, effect))
 
     def _group_changed(self, effect: CpgConfchg) -> None:
         self.fallen = frozenset(who.nodeid for who in effect.left if who.reason == Reason.NODEDOWN)
@@ -112,7 +112,7 @@ class PeerLink:
 
     def quorum(self, effect: QuorumChanged) -> None:
         if self._on_quorum is not None and self._follows_quorum:
-            self._process.update_members("ring", partial(self._quorum, self._on_quorum, effect))
+            self._process.receive("ring", partial(self._quorum, self._on_quorum, effect))
 
     def _quorum(self, tell: Callable[[bool, int, tuple[int, ...]], None], effect: QuorumChanged) -> None:
         members = tuple(n for n in effect.members if n in self._world.nodes)  # without voters

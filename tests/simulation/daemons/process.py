@@ -173,7 +173,7 @@ class Process:
 
     # -- local sockets ---------------------------------------------------------------------------------------
 
-    def update_members(self, sender: object, action: Action) -> None:
+    def receive(self, sender: object, action: Action) -> None:
         """What one sender says comes in its order, after a while."""
         net = self.world.net
         when = max(self._heard.get(sender, 0.0) + _NEXT, net.now + self.world.latency())
@@ -200,10 +200,10 @@ class Connection:
 
     def send(self, element: etree._Element) -> None:
         if self.open:
-            self.server.update_members(self.id, lambda: self.server.request(self, element))
+            self.server.receive(self.id, lambda: self.server.request(self, element))
 
     def answer(self, element: etree._Element) -> None:
-        self.client.update_members(self.server.number, lambda: self._heard(element) if self.open else None)
+        self.client.receive(self.server.number, lambda: self._heard(element) if self.open else None)
 
     def server_gone(self) -> None:
         def lost() -> None:
@@ -211,11 +211,11 @@ class Connection:
                 self.open = False
                 self._lost()
 
-        self.client.update_members(self.server.number, lost)
+        self.client.receive(self.server.number, lost)
 
     def client_gone(self) -> None:
         self.open = False
-        self.server.update_members(self.id, self._closed)
+        self.server.receive(self.id, self._closed)
 
     def _closed(self) -> None:
         if self.server.clients.pop(self.id, None) is not None:

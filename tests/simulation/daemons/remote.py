@@ -23,4 +23,4 @@ class RemoteLink:
         process.actions |= dict.fromkeys(ORDERS, lambda effect: remotes.do(self, effect))
 
     def do(self, call: Callable[[Controller], list[Effect]]) -> None:
-        self._process.update_members("remote", lambda: self._process.perform(call(self._process.core)))
+        self._process.receive("remote", lambda: self._process.perform(call(self._process.core)))

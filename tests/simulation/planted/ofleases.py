@@ -31,8 +31,8 @@ FAULTS = (
         "longest-lease-counts",
         _CORE,
         "Lease.length",
-        "min([*believed, desired_length]",
-        "2 * max([*believed, desired_length]",
+        "min([*believed, wish]",
+        "2 * max([*believed, wish]",
     ),
     Fault(
         "filter-not-in-force",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 from collections.abc import Callable
 from pathlib import Path
 
@@ -10,19 +11,26 @@ import pytest
 from hashell.stack.lease.core import Lease
 from tests.simulation.planted import __main__ as hunt
 from tests.simulation.planted import trial
-from tests.simulation.planted.fault import Fault
+from tests.simulation.planted.fault import Fault, _within
 from tests.simulation.planted.trial import FAULTS, Finding, Search
+
+
+def used_names(source: str, origin: str) -> set[str]:
+    """Compile a module and return the global names and attributes that it uses."""
+    return {name for code in _within(compile(source, origin, "exec")) for name in code.co_names}
 
 
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_fault_fits_and_can_be_compiled(name: str) -> None:
     origin, text = FAULTS[name].source()
-    assert text != Path(origin).read_text(encoding="utf-8")
-    compile(text, origin, "exec")
+    original = Path(origin).read_text(encoding="utf-8")
+    assert text != original
+    # A mutant that uses an outdated name would crash, and so count as found.
+    assert used_names(text, origin) - used_names(original, origin) <= set(dir(builtins))
 
 
 def test_a_fault_that_does_not_fit_is_told() -> None:
-    with pytest.raises(ValueError, match="lost: take_over has the text 0 times"):
+    with pytest.raises(ValueError, match="lost: recover_values has the text 0 times"):
         Fault("lost", "stack.attrd.restart_recovery", "recover_values", "no such text", "").source()
     with pytest.raises(ValueError, match="has no nowhere"):
         Fault("lost", "stack.attrd.restart_recovery", "nowhere", "x", "").source()

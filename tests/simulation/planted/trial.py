@@ -41,7 +41,7 @@ class Search:
         number, cluster = trial, self._calm[trial % len(self._calm)]
         if story and (trial < _AIMED or trial % 2):
             number = next(itertools.islice(cluster.stories.numbers(story), trial, None))
-        cluster.disconnect_if_source_changed(number)
+        cluster.run_numbered_round(number)
 
     def _prepare(self) -> None:
         for seed in _CALM if not self._calm else ():

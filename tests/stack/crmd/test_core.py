@@ -203,7 +203,7 @@ def test_a_set_clock_delays_nothing_and_makes_nobody_late(step: float) -> None:
     dc.machine.clock_shift = step
     world.start(1)
     world.run_until(world.settled, 15)
-    assert not any("was not answered in time" in line for host in world.hosts.values() for line in host.log)
+    assert not any("timed out" in line for host in world.hosts.values() for line in host.log)
     world.crash(2)
     world.run_until(lambda: bool(dc.fencing), 30)
     dc.machine.clock_shift = 0
@@ -561,14 +561,14 @@ def test_load_is_told_once_per_mode() -> None:
         host.do(partial(Controller.load, mode=mode, limit=8, now=world.now))
     modes = [m.get("crm-limit-mode") for _, m in host.sent if m.get("crm_task") == "throttle"]
     assert modes == ["0", "256"]
-    (busy,) = (line for line in host.log if "busy" in line)
+    (busy,) = (line for line in host.log if "high load" in line)
     assert "notice" in busy and "1 of 8" in busy and "load-threshold" in busy
 
 
 def test_load_is_not_blamed_for_a_limit_of_one() -> None:
     world = cluster(1)
     world.hosts[1].do(partial(Controller.load, mode=256, limit=1, now=world.now))
-    assert world.hosts[1].log[-1].endswith("info operations that this node is given at once: 1")
+    assert world.hosts[1].log[-1].endswith("info this node runs up to 1 operations in parallel")
 
 
 def test_another_limit_of_a_node_holds_though_its_load_is_the_same() -> None:

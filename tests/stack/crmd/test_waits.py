@@ -78,7 +78,6 @@ def test_a_blocked_promotion_is_a_notice_and_then_a_problem(world: PerfectWorld)
 
 
 def test_node_pending_timeout_ends_a_blocked_promotion(world: PerfectWorld) -> None:
-
     world.hosts[2]._scheduler = lambda cib, number: decide(cib, number, world.now)
     set_options(world, node_pending_timeout="30s")
     promote_beside_pending_node(world)
@@ -88,6 +87,15 @@ def test_node_pending_timeout_ends_a_blocked_promotion(world: PerfectWorld) -> N
     assert not world.hosts[2].fencing
     world.run_until(lambda: "pg_promote_0" in world.hosts[1].operations, 5)
     assert world.hosts[2].fencing[0] == "n3"
+
+
+def test_a_promotion_stays_blocked_while_the_pending_node_cannot_be_fenced(world: PerfectWorld) -> None:
+    world.hosts[2]._scheduler = lambda cib, number: decide(cib, number, world.now)
+    world.fence = lambda _by, _target, _action, done: world.at(5.0, lambda: done(False))
+    set_options(world, node_pending_timeout="30s", stonith_max_attempts="2")
+    promote_beside_pending_node(world)
+    world.run(60)
+    assert world.hosts[2].fencing == ["n3", "n3"] and "pg_promote_0" not in world.hosts[1].operations
 
 
 def test_acls_hide_resource_names(world: PerfectWorld) -> None:

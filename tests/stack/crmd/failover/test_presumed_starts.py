@@ -221,4 +221,4 @@ def test_belated_orders_hold_only_in_the_ring_in_which_they_were_made(same_ring:
     (orders,) = kept
     send(*orders)
     world.run(0.01)
-    assert bool(logged(world, "standing orders for the loss of")) is same_ring
+    assert bool(logged(world, "failover plan for the loss of")) is same_ring

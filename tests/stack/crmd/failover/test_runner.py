@@ -68,7 +68,7 @@ def test_services_of_a_lost_node_are_started_once_and_at_once(lost: int) -> None
     assert len(world.holders("vip")) == 1 and world.holders("web") == [], "20 ms for each start"
     world.run(0.02)
     (where,) = world.holders("web")
-    assert len(logged(world, "standing orders for the loss of")) == 1
+    assert len(logged(world, "failover plan for the loss of")) == 1
     world.run(2)
     assert world.holders("web") == [where] and not logged(world, "was fenced")
     world.run_until(world.settled, 60)
@@ -99,7 +99,7 @@ def test_the_ring_may_need_a_moment_to_know_that_a_node_is_silent(lost: int) -> 
     lose(world, lost, silent=False)
     world.at(0.006, lambda: tell(world, lost))
     world.run(0.03)
-    assert len(world.holders("vip")) == 1 and logged(world, "standing orders for the loss of")
+    assert len(world.holders("vip")) == 1 and logged(world, "failover plan for the loss of")
     run_watched(world, 30)
     assert len(starts(world, "vip")) == len(starts(world, "web")) == 1
 
@@ -135,7 +135,7 @@ def test_a_loss_right_after_a_change_finds_new_orders() -> None:
     assert told(world) == before + 1
     lose(world, 3)
     world.run(0.03)
-    assert len(world.holders("vip")) == 1 and logged(world, "standing orders for the loss of")
+    assert len(world.holders("vip")) == 1 and logged(world, "failover plan for the loss of")
 
 
 def starting_slowly() -> PerfectWorld:
@@ -343,7 +343,7 @@ def test_what_is_not_as_computed_goes_the_ordinary_way(trouble: Callable[[Perfec
     world = cluster(5)
     trouble(world)
     world.run(0.5)
-    assert not logged(world, "standing orders for the loss of")
+    assert not logged(world, "failover plan for the loss of")
 
 
 def test_without_quorum_nothing_is_started() -> None:
@@ -355,7 +355,7 @@ def test_without_quorum_nothing_is_started() -> None:
     assert told(world) == 2
     lose(world, 3)
     world.run(30)
-    assert world.holders("vip") == [] and not logged(world, "standing orders for")
+    assert world.holders("vip") == [] and not logged(world, "failover plan for")
 
 
 @pytest.mark.parametrize("missing", ["lease", "member"])
@@ -442,7 +442,7 @@ def test_a_large_cluster_has_no_orders(monkeypatch: pytest.MonkeyPatch) -> None:
     """Making them would keep its controller from hearing anything else."""
     monkeypatch.setattr(planner, "MAX_HISTORIES", 5)
     world = cluster()
-    assert told(world) == 0 and logged(world, "histories are too many") == ["n3"]
+    assert told(world) == 0 and logged(world, "too many resource histories") == ["n3"]
 
 
 def test_a_scheduler_that_is_busy_is_asked_again() -> None:
@@ -475,7 +475,7 @@ def test_a_start_that_the_dc_has_taken_over_and_that_ends_during_a_join_is_not_r
     world.run(1)
     world.operation_time = quick  # type: ignore[method-assign]
     (heir,) = (host for host in world.hosts.values() if "vip_start_0" in host.operations)
-    assert logged(world, "vip_start_0 is under way already") == [heir.name] != ["n5"]
+    assert logged(world, "vip_start_0 is already in progress") == [heir.name] != ["n5"]
     world.run(7 - left)
     world.latency = lambda: 0.1  # type: ignore[method-assign]
     world.hosts[5].do(lambda core: core.cpg_members([(5, "n5")], world.now, fallen=[2, 3, 4]))

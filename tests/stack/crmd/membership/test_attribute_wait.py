@@ -28,7 +28,7 @@ def back_with_the_newest_cib(stage: Stage, mute: float) -> None:
     assert stage.net.run_until(lambda: not cib.document.xpath("//node_state[@id='1']//nvpair"), 5.0)
 
 
-@pytest.mark.parametrize("unused", ["to_be_replaced", "_lacks_last"])
+@pytest.mark.parametrize("unused", ["to_be_replaced", "_lacks_feature_set"])
 def test_a_primary_stays_while_its_score_is_missing(monkeypatch: pytest.MonkeyPatch, unused: str) -> None:
     """Each of the two signs is enough."""
     stage = Stage(monkeypatch)

@@ -34,7 +34,7 @@ def test_a_new_node_that_cannot_be_reached_is_not_fenced(trouble: str) -> None:
     fresh.refusal, fresh.alive = trouble, bool(trouble)
     world.run(300)
     assert fenced(world) == [] and list(remote.active) == ["d"]
-    assert any("r2 is not fenced" in line for host in world.hosts.values() for line in host.log)
+    assert any("not fencing r2" in line for host in world.hosts.values() for line in host.log)
     assert world.holders("e"), "nothing waits for it"
 
 

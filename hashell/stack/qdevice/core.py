@@ -233,7 +233,7 @@ class Qdevice:
         elif kind == Kind.VOTE_INFO:
             self._send(m.vote_info_reply(message.number(Option.SEQUENCE) or 0))
             self._apply_server_vote(message)
-        elif kind in (Kind.NODE_LIST_REPLY, Kind.ASK_FOR_VOTE_REPLY):
+        elif kind in (Kind.NODE_LIST_REPLY, Kind.ASK_FOR_VOTE_REPLY, Kind.HEURISTICS_CHANGE_REPLY):
             self._apply_server_vote(message)
 
     def _handle_preinit_reply(self, message: QnetdMessage) -> None:

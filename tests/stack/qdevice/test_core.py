@@ -223,3 +223,19 @@ def test_regular_heuristics_tell_of_a_change_only() -> None:
 
 def test_without_heuristics_nothing_is_run() -> None:
     assert examinations(running().nodelist((1, 10), (1,))) == []
+
+
+@pytest.mark.parametrize(
+    ("answer", "ring", "expected"),
+    [
+        (Vote.NACK, RING, False),
+        (Vote.WAIT_FOR_REPLY, RING, None),
+        (Vote.NO_CHANGE, RING, True),
+        (Vote.NACK, (1, 8), True),
+    ],
+)
+def test_the_vote_in_a_heuristics_reply_applies(answer: Vote, ring: tuple[int, int], expected: bool | None) -> None:
+    device = running()
+    device.data(vote(Kind.VOTE_INFO, Vote.ACK))
+    device.data(vote(Kind.HEURISTICS_CHANGE_REPLY, answer, ring))
+    assert casts(device.timer("vote", 0.0)) == ([] if expected is None else [CastVote(expected, RING)])

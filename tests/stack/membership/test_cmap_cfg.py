@@ -124,6 +124,12 @@ def test_another_config_version_ends_the_daemon() -> None:
     assert not [e for _, e in log if isinstance(e, Exit)]
 
 
+@pytest.mark.parametrize("older", [0, 4])
+def test_the_node_with_the_highest_config_version_keeps_running(older: int) -> None:
+    _, log = ring({1: older, 2: older, 3: 5})
+    assert 3 not in {n for n, e in log if isinstance(e, Exit)}
+
+
 def test_reload_reaches_every_node() -> None:
     net, log = ring()
     net.do(2, lambda n: n.call(lambda: n.cfg.reload(1)))

@@ -239,7 +239,7 @@ class Cmap:
 
     def sync_init(self, trans: tuple[int, ...], members: tuple[int, ...], ring: RingId) -> None:
         self._trans = tuple(x for x in members if x != self.me)
-        self._highest = 0
+        self._highest = self.version  # only a node with an outdated configuration exits
 
     def sync_process(self) -> bool:
         self.send(m.Keys.version(m.REASON_SYNC, self.version).encode())

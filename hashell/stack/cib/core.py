@@ -178,7 +178,7 @@ class CibCore:
             log = LogLine("error", f"refused {op} of {client.name or client_id}: {reason}")
             return [log, *self._answer(element, Rc.EOPNOTSUPP, None)]
         if split_transactions.needs_splitting(self.document, element):
-            return self._commit_split_transaction(client, element)
+            return self._commit_split_transaction(element)
         host = element.get("cib_host")
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
@@ -187,17 +187,16 @@ class CibCore:
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
 
-    def _commit_split_transaction(self, client: LocalClient, element: etree._Element) -> list[Effect]:
+    def _commit_split_transaction(self, element: etree._Element) -> list[Effect]:
         """Broadcast a transaction as separate commands, for nodes that do not support transactions.
 
-        For an unprivileged client, nothing is sent unless a dry run of the whole transaction succeeds.
+        Nothing is sent unless the whole transaction succeeds on a copy of the CIB. A concurrent change can still make
+        a single command fail.
         """
-        trial = replace(CibRequest.of(element), options=CallOption.DRYRUN)
-        rc = 0
-        if not client.privileged:
-            rc = perform(self.document, trial, RequestContext(primary=self.primary, groups=self._groups)).rc
+        request, context = CibRequest.of(element), RequestContext(primary=self.primary, groups=self._groups)
+        rc = execute_request(copy_tree(self.document), request, context).rc
         parts = split_transactions.extract_commands(element)
-        if rc or not parts:
+        if rc or not parts or request.options & CallOption.DRYRUN:
             return self._answer(element, rc, None)
         for part in parts:
             part.set("cib_delegated_from", self.node)

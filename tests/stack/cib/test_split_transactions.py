@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.cib.document import Rc
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.text.xml_format import parse
 from tests.stack.cib.network import Network
 
@@ -30,6 +30,25 @@ def test_they_are_sent_one_by_one_and_answered_once(net: Network) -> None:
     assert [text.count("cib_transaction") for _sender, text, _to in net.sent_besides_pings()] == [0, 0]
     found = net["n3"].core.document.xpath("configuration/crm_config//nvpair/@id")
     assert found == ["a", "b"] and len(net.digests()) == 1
+
+
+@pytest.mark.parametrize("privileged", [True, False])
+@pytest.mark.parametrize("order", ["{good}{bad}", "{bad}{good}"])
+def test_one_failing_command_rejects_all(net: Network, privileged: bool, order: str) -> None:
+    bad = (
+        '<cib_command t="cib" cib_op="cib_modify" cib_section="resources" cib_callopt="1024">'
+        '<cib_calldata><primitive id="missing"/></cib_calldata></cib_command>'
+    )
+    data = f"<cib_transaction>{order.format(good=PAIR.format('a'), bad=bad)}</cib_transaction>"
+    before = net.digests()
+    assert net["n1"].call(net["n1"].client(privileged=privileged), "cib_commit_transact", data)[0] == Rc.ENXIO
+    assert net.digests() == before
+
+
+def test_a_dry_run_changes_nothing(net: Network) -> None:
+    before, options = net.digests(), CallOption.SYNC_CALL | CallOption.DRYRUN
+    assert net["n1"].call(net["n1"].client(), "cib_commit_transact", BOTH, options=options) == (0, None)
+    assert net.digests() == before
 
 
 def test_an_empty_one_is_answered(net: Network) -> None:

@@ -26,6 +26,13 @@ class RepeatFilter(logging.Filter):
         self._seen: dict[tuple[str, int, str], list[float]] = {}  # message -> [last logged, repeats since]
 
     def filter(self, record: logging.LogRecord) -> bool:
+        # Handlers may share a filter. The same record reaching a second handler is not a repeat.
+        verdicts: dict[int, bool] = vars(record).setdefault("repeat_verdicts", {})
+        if id(self) not in verdicts:
+            verdicts[id(self)] = self._admit(record)
+        return verdicts[id(self)]
+
+    def _admit(self, record: logging.LogRecord) -> bool:
         if logging.INFO < record.levelno < logging.WARNING:
             for told_cause in [cause for cause in self._seen if cause[0] == record.name]:
                 del self._seen[told_cause]

@@ -9,6 +9,7 @@ import pytest
 
 from hashell.stack.logfile import LineFormatter, LogFile
 from hashell.stack.remoted.logs import configure_logging
+from hashell.stack.repeat_filter import RepeatFilter
 
 
 def logger(folder: Path) -> logging.Logger:
@@ -49,3 +50,16 @@ def test_a_log_goes_where_it_is_wanted(
     write(found)
     files = [path.read_text() if path.exists() else "" for path in (tmp_path / "usual.log", tmp_path / "other.log")]
     assert (*files, capsys.readouterr().err) == (usual, other, shown)
+
+
+def test_each_destination_gets_a_repeated_warning_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    found, now = logger(tmp_path), 0.0
+    found.handlers[0].addFilter(RepeatFilter(lambda: now))
+    configure_logging({"PCMK_stderr": "1"}, found)
+    found.warning("bad key")
+    found.warning("bad key")
+    now = 70.0
+    found.warning("bad key")
+    write(found)
+    expected = "WARNING: bad key\nWARNING: bad key (1 more in the last 70 s)\nINFO: a line\n"
+    assert (tmp_path / "usual.log").read_text() == capsys.readouterr().err == expected

@@ -151,12 +151,12 @@ def stop(host: Host, machine: RemoteHost) -> None:
 
 def restore_service(host: Host, machine: RemoteHost) -> None:
     """Restore the service to the state recorded in `machine`. Raises HashellError."""
-    if not machine.running:
+    if machine.running:
+        start(host, machine)
+    else:
         stop(host, machine)
     if machine.systemd and machine.at_boot != machine.running:
         _systemctl(host, f"{'enable' if machine.at_boot else 'disable'} --quiet {machine.service}")
-    if machine.running:
-        start(host, machine)
 
 
 def _terminate_daemon(host: Host, machine: RemoteHost) -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from subprocess import CompletedProcess
+
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.remotes.remote_host import RemoteHost, check, parse_inspection
+from hashell.deploy.remotes.remote_host import RemoteHost, check, parse_inspection, restore_service
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 
@@ -36,7 +38,7 @@ def test_the_daemon_that_runs_is_the_one_that_is_used() -> None:
     [
         (["name web1"], "no remote node daemon .*pacemaker-remote"),
         ([*OURS[:3]], "GnuTLS is not installed .*libgnutls30"),
-        ([*OURS, LISTENS], "port 3121 is in use by something else .*-p PORT"),
+        ([*OURS, LISTENS], "port 3121 is in use by another program .*-p PORT"),
         ([*OURS, "runs hashell-remoted", LISTENS, CONNECTED], "a remote node of another cluster"),
     ],
 )
@@ -48,3 +50,21 @@ def test_what_cannot_be_a_remote_node_is_told_with_the_remedy(lines: list[str], 
 def test_one_that_is_ours_already_is_fine() -> None:
     check(machine(*OURS, "runs hashell-remoted", LISTENS, CONNECTED), HOST, "3121", connected_to_us=True)
     check(machine(*THEIRS), HOST, "3121", connected_to_us=False)
+
+
+@pytest.mark.parametrize("running", [True, False])
+@pytest.mark.parametrize("at_boot", [True, False])
+def test_rollback_restores_the_service(running: bool, at_boot: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    unit = {"running": True, "at_boot": True}
+
+    def systemctl(_host: Host, command: str) -> CompletedProcess[bytes]:
+        verb = command.split()[1]
+        if verb in ("enable", "disable"):
+            unit["at_boot"] = verb == "enable"
+        if verb == "restart" or "--now" in command:
+            unit["running"] = verb != "disable"
+        return CompletedProcess(command, 0, b"", b"")
+
+    monkeypatch.setattr(Host, "run", systemctl)
+    restore_service(HOST, RemoteHost("web1", "pacemaker-remoted", running=running, at_boot=at_boot, systemd=True))
+    assert unit == {"running": running, "at_boot": at_boot}

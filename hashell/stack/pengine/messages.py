@@ -42,6 +42,11 @@ _WORDING: dict[str, tuple[str, str]] = {
     "history": ("The history entry {id} on {value} is unusable and ignored", ""),
     "orphan": ("{id} is active on {value} but not configured", "delete its history or configure it"),
     "constraint": ("Constraint {id} is ignored: {value}", "correct or remove it"),
+    "constraint-fallback": ("Constraint {id}: {value}; using {name}", "correct the constraint"),
+    "failure-timeout": (
+        "Resource {id}: failure-timeout is ignored because it conflicts with on-fail=block",
+        "remove one of the two settings",
+    ),
     "fencing-level": ("Fencing level {id} is ignored: {value}", "correct the level"),
     "discovery": ("Node {id}: resource-discovery-enabled is not supported there", "use location constraints"),
     "unclean": (

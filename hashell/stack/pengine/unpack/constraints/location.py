@@ -144,7 +144,14 @@ def _add(ws: WorkingSet, element: _Element, id: str, rsc: Resource, role: int, n
     discovery = element.get("resource-discovery")
     mode = _PROBE_MODES.get((discovery or "always").lower())
     if mode is None:
-        config_error(ws, "constraint", element, id=id, value=f"resource-discovery '{discovery}' is unknown")
+        config_error(
+            ws,
+            "constraint-fallback",
+            element,
+            id=id,
+            name="always",
+            value=f"resource-discovery '{discovery}' is unknown",
+        )
         mode = ProbeMode.ALWAYS
     if mode == ProbeMode.EXCLUSIVE:
         rsc.exclusive_probes = True

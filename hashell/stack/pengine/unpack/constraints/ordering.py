@@ -76,7 +76,14 @@ def _kind(ws: WorkingSet, element: _Element) -> str:
         return OrderKind.OPTIONAL if value is not None and score(value) == 0 else OrderKind.MANDATORY
     if text in _KINDS:
         return text
-    config_error(ws, "constraint", element, id=element.get("id") or "", value=f"kind '{text}' is unknown")
+    config_error(
+        ws,
+        "constraint-fallback",
+        element,
+        id=element.get("id") or "",
+        name="Mandatory",
+        value=f"kind '{text}' is unknown",
+    )
     return OrderKind.MANDATORY
 
 
@@ -87,7 +94,14 @@ def _symmetry(ws: WorkingSet, element: _Element, kind: str, parent_text: str | N
     if symmetric is None:
         return ASYMMETRIC if kind == OrderKind.SERIALIZE else SYMMETRIC
     if symmetric and kind == OrderKind.SERIALIZE:
-        config_warning(ws, "constraint", element, id=element.get("id") or "", value="Serialize cannot be symmetrical")
+        config_warning(
+            ws,
+            "constraint-fallback",
+            element,
+            id=element.get("id") or "",
+            name="symmetrical=false",
+            value="Serialize cannot be symmetrical",
+        )
         return ASYMMETRIC
     return SYMMETRIC if symmetric else ASYMMETRIC
 
@@ -125,7 +139,14 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
         return
     first_inverse, then_inverse = _INVERSE.get(first_task.lower()), _INVERSE.get(then_task.lower())
     if first_inverse is None or then_inverse is None:
-        config_warning(ws, "constraint", element, id=element.get("id") or "", value="its actions have no inverse")
+        config_warning(
+            ws,
+            "constraint-fallback",
+            element,
+            id=element.get("id") or "",
+            name="symmetrical=false",
+            value="its actions have no inverse",
+        )
         return
     order_tasks(ws, then, then_inverse, first, first_inverse, _flags(kind, first_inverse, INVERTED))
 

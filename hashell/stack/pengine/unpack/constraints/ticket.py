@@ -73,7 +73,14 @@ def _add_ticket_constraint(
 def _policy(ws: WorkingSet, element: _Element, role: int) -> str:
     text = (element.get("loss-policy") or "").lower()
     if text == TicketLoss.FENCE and not ws.fencing_enabled:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value="loss-policy=fence needs fencing")
+        config_error(
+            ws,
+            "constraint-fallback",
+            element,
+            id=element.get("id") or "",
+            name="loss-policy=stop",
+            value="loss-policy=fence needs fencing",
+        )
         return TicketLoss.STOP
     if text in (TicketLoss.STOP, TicketLoss.DEMOTE, TicketLoss.FENCE, TicketLoss.FREEZE):
         return text

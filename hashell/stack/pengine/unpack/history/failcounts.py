@@ -35,7 +35,7 @@ def failcount(
     count, last = _read_fail_attributes(ws, node, rsc)
     if count > 0 and rsc.failure_expiration_ms > 0 and _has_blocking_failure(ws, node, rsc, entry):
         rsc.failure_expiration_ms = 0
-        config_warning(ws, "option", rsc.xml, id=rsc.id, name="failure-timeout with on-fail=block", value="")
+        config_warning(ws, "failure-timeout", rsc.xml, id=rsc.id)
     if (
         effective
         and count > 0

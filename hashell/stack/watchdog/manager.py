@@ -139,7 +139,7 @@ class WatchdogManager:
             async with asyncio.timeout(self._keeper.seconds * WATCHDOG_CHECK_SHARE):
                 well = await self._is_healthy()
         except _FAILURES as error:
-            log.debug("cannot check the node's health: %s", error or "no answer in time")
+            log.debug("cannot check the node's health: %s", str(error) or "no answer in time")
             well = False
             await self._disconnect()
         if self._watchdog is not watchdog or not self._keeper.record_check(

@@ -27,9 +27,7 @@ def translate_errors() -> Iterator[None]:
                 reason="permission-denied",
             )
             raise HashellError(refused, exit_code=ExitCode.INSUFFICIENT_PRIV) from None
-        raise HashellError(
-            NotConnected(where="this node's membership daemon", reason=str(error.strerror or error))
-        ) from None
+        raise HashellError(NotConnected(where="this node", reason=str(error.strerror or error))) from None
     except (CorosyncError, TimeoutError) as error:
         message = f"the membership daemon refused the request: {error}"
         raise failed(message, "see: corosync log", reason="corosync-config-rejected") from None

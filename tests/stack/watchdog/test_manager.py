@@ -189,3 +189,21 @@ async def test_a_changed_option_takes_effect_only_with_quorum(tmp_path, around, 
     for task in tasks:
         task.cancel()
     await kept.close()
+
+
+async def test_a_health_check_that_times_out_is_logged_with_a_cause(
+    tmp_path: Path, around: Surroundings, device: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    def time_out() -> None:
+        around.asked.set()
+        raise TimeoutError
+
+    monkeypatch.setattr(around, "group", time_out)
+    caplog.set_level("DEBUG", manager.log.name)
+    kept = manager.WatchdogManager(NodeSettings(run_dir=tmp_path))
+    tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
+    await around.asked.wait()
+    for task in tasks:
+        task.cancel()
+    await kept.close()
+    assert "no answer in time" in caplog.text

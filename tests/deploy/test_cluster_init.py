@@ -98,7 +98,7 @@ def test_joining_takes_the_key_that_the_ring_uses(tmp_path: Path, monkeypatch: p
     contact = Machine("node1", settings)
     contact.answers.clear()
     contact.answers["cat"] = (1, b"")
-    with pytest.raises(HashellError, match="the ring is encrypted|ring.key"):
+    with pytest.raises(HashellError, match="cluster traffic is encrypted|ring.key"):
         cluster_join._install_cluster_files(JoinTarget(contact, text, [], None), str(text))
     assert not settings.corosync_conf.exists()
     contact.answers["cat"] = (0, b"k" * 256)
@@ -163,7 +163,7 @@ def test_a_vote_that_is_not_there_yet_takes_nobody_the_quorum(
     if joins:
         cluster_join._update_peers(found, conf, force=force)
     else:
-        with pytest.raises(HashellError, match="2 of 3 votes are there.*no quorum"):
+        with pytest.raises(HashellError, match="2 of 3 votes are present.*lose quorum"):
             cluster_join._update_peers(found, conf, force=force)
     assert bool(read) is joins
 
@@ -205,9 +205,9 @@ def test_own_addresses() -> None:
 @pytest.mark.parametrize(
     ("address", "message"),
     [
-        ("127.0.0.1", "is an address of this machine itself"),
-        ("198.51.100.12", "is an address of node2 itself"),
-        ("203.0.113.77", "is in no network of this machine"),
+        ("127.0.0.1", "already assigned to this host"),
+        ("198.51.100.12", "already assigned to node2"),
+        ("203.0.113.77", "is not in any network of this host"),
     ],
 )
 def test_the_clusters_own_address_is_nobodys_yet(address: str, message: str) -> None:
@@ -241,13 +241,13 @@ def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pi
         cluster_init.check_stopped(None)
 
 
-@pytest.mark.parametrize("own, first", [("debian", "this machine"), ("node1", "192.0.2.12")])
+@pytest.mark.parametrize("own, first", [("debian", "this host"), ("node1", "192.0.2.12")])
 def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Else corosync.conf would have one node for all of them."""
     monkeypatch.setattr(cluster_init, "local_hostname", lambda: own)
     monkeypatch.setattr(cluster_init.conffile, "read_cluster_conf", lambda _: None)
     monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
-    with pytest.raises(HashellError, match=f"has the host name debian, as {first} has"):
+    with pytest.raises(HashellError, match=f"has the same host name .debian. as {first}"):
         cluster_init._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)
 
 

@@ -32,8 +32,8 @@ class Contact(Host):
     ("expected", "total", "listed", "refused"),
     [
         (2, 2, 3, ""),
-        (3, 2, 4, "2 of 3 votes are there"),
-        (2, 2, 4, "2 of 3 votes are there"),  # the ring has not read of one whose join was broken off
+        (3, 2, 4, "2 of 3 votes are present"),
+        (2, 2, 4, "2 of 3 votes are present"),  # the ring has not read of one whose join was broken off
         (3, 2, 3, ""),  # it was listed before, and its vote is missed already
     ],
 )

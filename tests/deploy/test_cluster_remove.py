@@ -45,9 +45,9 @@ def test_what_stays_on_a_machine_that_left_is_named_with_the_command_that_ends_i
     told: list[Diagnostic] = []
     cluster_remove._warn_about_leftovers(Machine("node3", NodeSettings()), ["node1", "node2"], told.append)
     passwords, keys = told
-    assert passwords.text() == "node3 keeps former configurations, with the passwords that are in them"
+    assert passwords.text() == "node3 still has old configurations, which may contain passwords"
     assert 'ssh node3 "rm -rf /var/lib/pacemaker/cib-* /var/lib/pacemaker/pengine' in passwords.remedy()
-    assert keys.text() == "root of node1 node2 still gets into node3 by ssh"
+    assert keys.text() == "root on node1 node2 still has ssh access to node3"
     assert "sed -i -E '/ root@(node1|node2)$/d'" in keys.remedy()
 
 
@@ -60,7 +60,7 @@ def test_a_node_that_never_came_is_not_waited_for(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(cluster_remove, "run_hashell_on", answer)
     told: list[Diagnostic] = []
     cluster_remove._delete_node(Machine("node1", NodeSettings()), "node3", told.append)
-    assert [one.text() for one in told] == ["node3 is out of the cluster"]
+    assert [one.text() for one in told] == ["node3 was removed from the cluster"]
 
 
 @pytest.mark.parametrize("pgrep, passed_over", [(1, True), (0, False), (127, False)])
@@ -117,7 +117,7 @@ def test_a_machine_that_only_votes_does_not_take_a_silent_node_for_stopped(monke
     monkeypatch.setattr(Host, "run", run)
     running = cast(LocalCluster, SimpleNamespace(node_state=node_state))
     one, two, voter = (Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3))
-    with pytest.raises(HashellError, match="does not know whether services still run on node2"):
+    with pytest.raises(HashellError, match="whether resources are still running on node2"):
         cluster_remove._find_absent_hosts(lambda _: None, running, [two], [one, voter], force=True)
 
 

@@ -43,7 +43,7 @@ def test_what_was_begun_is_taken_back_last_first() -> None:
     with pytest.raises(HashellError, match="start cannot be done"):
         execute_plan(plan, told.append)
     assert done == ["prepare", "write", "start", "no start", "no write"]
-    assert [*map(str, told)][-1] == str(Note(message="taken back: the machines are as they were before"))
+    assert [*map(str, told)][-1] == str(Note(message="rolled back: all hosts are restored to their previous state"))
 
 
 def test_a_plan_ends_with_what_did_not_go_well() -> None:
@@ -79,12 +79,12 @@ def test_the_removal_of_a_node_says_what_it_does(tmp_path: Path) -> None:
     settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"}))
     one, two = Reached("node1", settings, local=True), Reached("node2", settings)
     assert cluster_remove.plan(cast(LocalCluster, None), [two], [one]).lines() == [
-        "node2 out of the cluster:",
+        "remove node2 from the cluster:",
         "  stop the cluster on node2",
         f"  write {settings.corosync_conf} on node1",
-        "  have the ring of node1 read it",
+        "  reload it on node1",
         "  delete the files of the cluster on node2",
-        "  have the cluster forget node2",
+        "  delete node node2 from the cluster",
     ]
 
 
@@ -98,9 +98,9 @@ def test_a_new_cluster_is_planned_without_a_shell(monkeypatch: pytest.MonkeyPatc
     plan = cluster_init.plan(cast(LocalCluster, None), options, text, [Reached("node2", NodeSettings())], None)
     assert plan.lines() == [
         "cluster office of node1, node2:",
-        "  let root of node1, node2 into each other's machines by ssh",
-        "  make the user and the systemd unit that node1 lacks",
-        "  make the user and the systemd unit that node2 lacks",
+        "  exchange root's ssh keys between node1, node2",
+        "  create the cluster user and systemd unit on node1, if missing",
+        "  create the cluster user and systemd unit on node2, if missing",
         "  write /etc/corosync/authkey and /etc/corosync/corosync.conf here",
         "  write them on node2, and start its node",
         "  start the cluster here",

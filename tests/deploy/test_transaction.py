@@ -114,7 +114,7 @@ def test_an_error_is_taken_back_just_so(ends: list[int]) -> None:
 
     with pytest.raises(HashellError, match="the first"), all_or_nothing(told, take_back):
         raise HashellError(CommandFailed(message="the first"))
-    assert "not all is taken back: node2 is gone" in told[0] and not ends
+    assert "rollback incomplete: node2 is gone" in told[0] and not ends
 
 
 def test_what_cannot_be_taken_back_is_done_to_its_end(ends: list[int]) -> None:
@@ -155,7 +155,7 @@ def test_a_node_that_does_not_stop_is_not_called_taken_back(tmp_path: Path, monk
     told, done = Told(), list[str]()
     host = Disk(tmp_path, "node1", fails="cluster stop")
     Snapshot([host]).restore(told, [host], lambda: done.append("further"))
-    assert "node1: the cluster does not stop: no" in told[0] and len(told) == 1 and done == ["further"]
+    assert "node1: cannot stop the cluster: no" in told[0] and len(told) == 1 and done == ["further"]
 
 
 def test_the_start_that_systemd_has_begun_is_broken_off(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -174,7 +174,7 @@ def test_the_start_that_systemd_has_begun_is_broken_off(monkeypatch: pytest.Monk
     node.stop(Told())
     assert asked[0][0] == "systemctl" and asked[0][-2:] == ["stop", "hashelld.service"]
     refused = 1
-    with pytest.raises(HashellError, match="the start of the cluster goes on: Access denied"):
+    with pytest.raises(HashellError, match="cannot cancel the pending cluster start: Access denied"):
         node.stop(Told())
 
 
@@ -251,7 +251,7 @@ def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
 
 def _taken_out(monkeypatch: pytest.MonkeyPatch, gone: Disk, left: Disk) -> None:
     _answers_on(monkeypatch, left)
-    monkeypatch.setattr(cluster_remove.applying, "adjust_to_node_count", lambda *_: None)
+    monkeypatch.setattr(rollout, "adjust_to_node_count", lambda *_: None)
     monkeypatch.setattr(cluster_remove, "_check_resources_can_move", lambda *_: None)
     execute_plan(cluster_remove.plan(RUNNING, [gone], [left]), Told())
 
@@ -263,7 +263,7 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
     _answers_on(monkeypatch, left)
     assert "  delete the files of the cluster on node2" in cluster_remove.plan(RUNNING, [gone], [left]).lines()
     gone.settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
-    with pytest.raises(HashellError, match="node2 is in cluster shop by now"):
+    with pytest.raises(HashellError, match="node2 now belongs to cluster shop"):
         cluster_remove.plan(RUNNING, [gone], [left])
 
 
@@ -313,8 +313,8 @@ def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
     gone, stopped, left = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
     _answers_on(monkeypatch, left, online=online)
     plan, told = cluster_remove.plan(RUNNING, [gone], [stopped, left]), Told()
-    assert "  have the ring of node3 read it" in plan.lines()
-    with pytest.raises(HashellError, match="web would go on running on node2|web may still run there"):
+    assert "  reload it on node3" in plan.lines()
+    with pytest.raises(HashellError, match="web would keep running on node2|web may still run there"):
         execute_plan(plan, told)
     assert not told and not any("cluster stop" in asked for asked in gone.asked)
 
@@ -322,7 +322,7 @@ def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
 def test_the_last_node_that_serves_is_not_stopped_for_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     gone, stopped = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     _answers_on(monkeypatch, gone)
-    with pytest.raises(HashellError, match="none of the nodes that stay"):
+    with pytest.raises(HashellError, match="any remaining node"):
         execute_plan(cluster_remove.plan(RUNNING, [gone], [stopped]), Told())
     assert not any("cluster stop" in asked for asked in gone.asked)
 
@@ -340,10 +340,10 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
         {
             "this_host": lambda: here,
             "Host": lambda name, *_, **__: machines[name],
-            "this_machine": lambda: "node2",
+            "local_hostname": lambda: "node2",
             "prepare": lambda *_: None,
-            "_take_files": lambda *_: None,
-            "runs": lambda _: False,
+            "_install_cluster_files": lambda *_: None,
+            "is_cluster_running": lambda _: False,
             "_start": lambda *_: 0,
         },
     ).items():
@@ -372,11 +372,11 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
     for name, work in cast(
         dict[str, Callable[..., object]],
         {
-            "_quietly": lambda _, work: work(None),
+            "_change_quietly": lambda _, work: work(None),
             "take_baseline": lambda _: None,
             "wait_for_transition": stop,
-            "untagged": lambda _, words: words,
-            "where": lambda *_: ["node1"],
+            "expand_tags": lambda _, words: words,
+            "active_nodes": lambda *_: ["node1"],
             "_target_roles": lambda *_: None,
             "_stop": lambda *_: None,
             "_restore": undo("role"),
@@ -395,7 +395,7 @@ def test_sbd_is_ended_on_all_nodes(monkeypatch: pytest.MonkeyPatch, ends: list[i
     monkeypatch.setattr(rollout, "map_hosts", lambda *_: press_all())
     told = Told()
     execute_plan(rollout.plan_purge(RUNNING, [Host("node1", NodeSettings())], []), told)
-    assert "sbd is ended on node1" in told[0] and not ends
+    assert "sbd is disabled on node1" in told[0] and not ends
 
 
 def test_embedded_nodes_all_get_a_change_each_in_its_own_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -409,7 +409,7 @@ def test_embedded_nodes_all_get_a_change_each_in_its_own_file(tmp_path: Path, mo
     monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
     told = Told()
     execute_plan(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.token", "5000")), told)
-    assert "`corosync reload` puts it into force" in told[-1]
+    assert "`corosync reload` applies it" in told[-1]
     for host in hosts:
         text = host.settings.corosync_conf.read_text()
         assert "token: 5000" in text and f"logfile: {tmp_path}/{host.name}/ring.log" in text

@@ -26,10 +26,10 @@ exit $OCF_ERR_UNIMPLEMENTED
 """
 #: text, mode, what is said of it, and what helps
 BROKEN = {
-    "locked": (GOOD, 0o644, "may not be executed", "chmod +x"),
+    "locked": (GOOD, 0o644, "is not executable", "chmod +x"),
     "nointerpreter": ("#!/bin/nosuchshell\n", 0o755, "/bin/nosuchshell does not exist", "first line"),
-    "windows": ("#!/bin/sh\r\nexit 0\r\n", 0o755, "line ends of Windows", "sed -i"),
-    "bare": ("exit 0\n", 0o755, "does not say what runs it", "#!/bin/sh"),
+    "windows": ("#!/bin/sh\r\nexit 0\r\n", 0o755, "Windows line endings", "sed -i"),
+    "bare": ("exit 0\n", 0o755, "has no interpreter line", "#!/bin/sh"),
     "fails": ("#!/bin/sh\necho 'no such thing' >&2\nexit 1\n", 0o755, "no such thing", "must print"),
     "chatty": ("#!/bin/sh\necho hello\n", 0o755, "not well-formed", "must print"),
 }

@@ -69,7 +69,7 @@ async def test_busy_port_is_explained(settings: NodeSettings, server: str) -> No
 
 async def test_an_address_that_is_elsewhere_is_explained(settings: NodeSettings) -> None:
     result = await Bench(settings, "webserver", listenaddress="198.51.100.7", port="8080")("start")
-    assert result.rc == 1 and "198.51.100.7 is no address of this node" in result.reason
+    assert result.rc == 1 and "198.51.100.7 is not assigned to this node" in result.reason
 
 
 async def test_killed_server_is_not_running_and_starts_again(settings: NodeSettings) -> None:

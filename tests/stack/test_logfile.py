@@ -218,4 +218,4 @@ def test_nobody_fills_the_disk_with_words_of_his(log: Log, monkeypatch: pytest.M
     monkeypatch.setattr(logfile, "_BYTES_A_SECOND", 1 << 30)
     text = log.tell("after")
     assert text.count("x" * 99) == 10 and text.endswith("after\n")
-    assert sum(map(int, re.findall(r"\((\d+) lines are missing here: there were too many", text))) == 90
+    assert sum(map(int, re.findall(r"\((\d+) lines are missing here: the rate limit was exceeded", text))) == 90

@@ -39,4 +39,4 @@ def test_work_in_threads_goes_on_when_none_can_be_started(tmp_path: Path) -> Non
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     log = (tmp_path / "hashell.log").read_text()
     assert (done.returncode, done.stderr) == (7, ""), log
-    assert "waiting for threads to be had" in log
+    assert "cannot start worker threads" in log

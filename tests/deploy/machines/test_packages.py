@@ -88,13 +88,13 @@ def test_a_stanza_is_taken_out_of_its_file(tmp_path: Path, monkeypatch: pytest.M
 
 @pytest.mark.usefixtures("here")
 def test_what_apt_says_is_told() -> None:
-    with pytest.raises(HashellError, match="node3: hashell is not installed: E: Unable to locate package"):
+    with pytest.raises(HashellError, match="node3: cannot install hashell: E: Unable to locate package"):
         packages.install_missing(lambda _: None, [Machine("node3", refuses=True)], "hashelld")
 
 
 def test_where_hashell_is_from_no_repository(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(packages, "this_host", lambda: Machine("node1"))
-    with pytest.raises(HashellError, match="knows no repository"):
+    with pytest.raises(HashellError, match="no apt repository"):
         packages.install_missing(lambda _: None, [Machine("node3")], "hashelld")
 
 

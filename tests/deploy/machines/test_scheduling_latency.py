@@ -23,7 +23,7 @@ def test_one_late_machine_is_enough_for_the_long_one() -> None:
 
 def test_a_single_delay_decides_nothing_and_is_told() -> None:
     token, reason = choose_token_timeout([HostLatency("node1", 2, once=180), HostLatency("node2", 3, once=4)])
-    assert token == 300 and "node1 once for 180 ms" in reason and "`corosync tune`" in reason
+    assert token == 300 and "one delay of 180 ms on node1" in reason and "`corosync tune`" in reason
 
 
 def test_what_is_not_known_is_not_taken_for_good() -> None:
@@ -33,7 +33,7 @@ def test_what_is_not_known_is_not_taken_for_good() -> None:
 
 def test_virtual_machines_get_advice_for_being_moved() -> None:
     _, reason = choose_token_timeout([HostLatency("node1", 2, virtual=True)])
-    assert "moved live" in reason and "totem.token 1000" in reason
+    assert "live-migrated" in reason and "totem.token 1000" in reason
 
 
 def test_this_machine_can_be_watched() -> None:

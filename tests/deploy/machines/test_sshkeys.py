@@ -31,7 +31,7 @@ def test_a_node_that_is_off_can_be_taken_out(monkeypatch: pytest.MonkeyPatch) ->
     with pytest.raises(HashellError) as error:
         sshkeys.exchange(lambda _: None, ["node1", "node2"], Host("node1", NodeSettings()))
     (told,) = error.value.diagnostics
-    assert "node2 cannot be reached, nor from node1: " in str(told) and "No route to host" in str(told)
+    assert "node2 cannot be reached directly or via node1: " in str(told) and "No route to host" in str(told)
     assert "on node1: hashell cluster remove -F node2" in str(told)
 
 
@@ -46,7 +46,7 @@ def test_a_machine_that_lets_nobody_in_is_named(monkeypatch: pytest.MonkeyPatch)
     told: list[Diagnostic] = []
     sshkeys.exchange(told.append, ["node2", "node1"], Host("node1", NodeSettings()))
     (said,) = map(str, told)
-    assert "root of node1 does not get into node2" in said and "Connection refused" in said
+    assert "root cannot ssh from node1 to node2" in said and "Connection refused" in said
 
 
 @pytest.mark.skipif(not shutil.which("ssh-keygen"), reason="needs ssh-keygen")

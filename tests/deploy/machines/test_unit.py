@@ -44,7 +44,7 @@ def prepared(**answers: tuple[int, bytes]) -> tuple[list[str], dict[str, bytes]]
 
 def test_a_bare_machine_gets_its_users_and_its_unit() -> None:
     told, written = prepared(getent=(0, b"group haclient\nuser hacluster\n"))
-    assert told == ["node7: made group haclient, user hacluster, unit hashelld.service"]
+    assert told == ["node7: created group haclient, user hacluster, unit hashelld.service"]
     unit = written.pop("/etc/systemd/system/hashelld.service")
     assert unit == unit_text("/opt/bin/hashelld").encode()
     beside = {
@@ -76,5 +76,5 @@ def test_a_node_that_runs_stays_when_systemd_refuses_to_start_it_at_boot() -> No
 def test_users_that_cannot_be_made_are_asked_for() -> None:
     with pytest.raises(HashellError) as caught:
         prepared(getent=(127, b""))
-    assert "node7: user hacluster cannot be made: groupadd: not found" in str(caught.value)
+    assert "node7: cannot create user hacluster: groupadd: not found" in str(caught.value)
     assert "groupadd -r haclient" in str(caught.value)

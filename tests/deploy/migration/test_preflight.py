@@ -65,13 +65,13 @@ def test_nothing_speaks_against_a_plain_cluster(after: Stack) -> None:
 @pytest.mark.parametrize(
     ("line", "after", "said"),
     [
-        ("user 1000", HASHELL, "stopped and started by root"),
+        ("user 1000", HASHELL, "requires root"),
         ("free 1024", HASHELL, "only 1 MiB left"),
-        ("hashell", HASHELL, "no hashell in the path"),
+        ("hashell", HASHELL, "no hashell in the PATH"),
         ("hashell hashell 9.9.9", HASHELL, "has hashell 9.9.9"),
         ("pacemaker", PACEMAKER, "lacks Corosync or Pacemaker"),
-        ("pacemaker Pacemaker 2.0.1 Supporting v3.1.0:", HASHELL, "forms no cluster"),
-        ("pacemaker Pacemaker 2.1.5 Supporting v3.16.2:", PACEMAKER, "too old for what the cluster uses"),
+        ("pacemaker Pacemaker 2.0.1 Supporting v3.1.0:", HASHELL, "cannot form a cluster"),
+        ("pacemaker Pacemaker 2.1.5 Supporting v3.16.2:", PACEMAKER, "too old for the cluster's feature set"),
     ],
 )
 def test_what_a_machine_lacks(line: str, after: Stack, said: str) -> None:
@@ -147,7 +147,7 @@ def test_a_standby_that_the_restart_would_end() -> None:
         '<node_state id="2" uname="node2"><transient_attributes id="2"><instance_attributes id="s">'
         '<nvpair id="s-standby" name="standby" value="on"/></instance_attributes></transient_attributes></node_state>'
     )
-    assert "node2 is in standby until its restart" in obstacles(check_configuration(cib(status=state)))[0]
+    assert "node2 is in standby only until its next restart" in obstacles(check_configuration(cib(status=state)))[0]
 
 
 def test_options_of_one_side_are_told() -> None:
@@ -171,7 +171,7 @@ def test_a_node_has_to_come_back_with_what_ran_it() -> None:
 def test_pacemaker_needs_sbd_where_nodes_fence_themselves() -> None:
     waits = '<nvpair id="w" name="stonith-watchdog-timeout" value="10s"/>'
     watched = parse_facts("node1", f"{SAID}sbd enabled\n", Services({}))
-    assert "needs sbd for that on node1" in obstacles(check_stack_switch(cib(waits), CONF, [WELL], PACEMAKER))[0]
+    assert "needs sbd on node1" in obstacles(check_stack_switch(cib(waits), CONF, [WELL], PACEMAKER))[0]
     assert obstacles(check_stack_switch(cib(waits), CONF, [watched], PACEMAKER)) == []
     assert obstacles(check_stack_switch(cib(waits), CONF, [watched], HASHELL)) == []
 
@@ -180,7 +180,10 @@ def test_corosync_needs_its_client_of_a_quorum_device() -> None:
     device = "device {\n model: net\n net {\n host: witness\n }\n }\n"
     conf = CONF.replace("provider: corosync_votequorum", f"provider: corosync_votequorum\n{device}")
     has = parse_facts("node1", f"{SAID}qdevice # /lib/systemd/system/corosync-qdevice.service\n", Services({}))
-    assert "quorum device from node1" in obstacles(check_stack_switch(cib(), conf, [WELL], PACEMAKER))[0]
+    assert (
+        "quorum device client is not installed on node1"
+        in obstacles(check_stack_switch(cib(), conf, [WELL], PACEMAKER))[0]
+    )
     assert obstacles(check_stack_switch(cib(), conf, [has], PACEMAKER)) == []
 
 

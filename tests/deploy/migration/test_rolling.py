@@ -102,7 +102,7 @@ def test_a_restart_is_for_nodes_of_the_former_release(tmp_path: Path, standby: b
     )
     assert not world.outdated and is_finished(world, tmp_path, "hashell")
     assert [one.text() for one in told if "the node stops" in one.text()] == [
-        "node2: the node stops; the installed release takes over"
+        "node2: the node stops; the installed release is activated"
     ]
 
 
@@ -110,7 +110,7 @@ def test_only_one_works_on_an_order(tmp_path: Path) -> None:
     settings = machines(World(), tmp_path)[0].settings
     with (
         saved_job.lock_job(settings),
-        pytest.raises(HashellError, match="being changed already"),
+        pytest.raises(HashellError, match="already running in another terminal"),
         saved_job.lock_job(settings),
     ):
         pass
@@ -122,7 +122,7 @@ def test_a_node_that_does_not_start_comes_back_as_it_was(tmp_path: Path) -> None
     world = World(refuses="hashelld")
     with pytest.raises(HashellError) as caught:
         call(world, tmp_path, "hashell")
-    assert "hashell does not start" in str(caught.value)
+    assert "cannot start hashell" in str(caught.value)
     assert all(world.active[name] == {"corosync", "pacemaker"} for name in NAMES)
     assert not any(map(world.standby, NAMES))
 

@@ -54,7 +54,7 @@ def test_a_member_without_the_key_gets_that_of_the_others() -> None:
 
 
 def test_keys_that_differ_are_not_chosen_from() -> None:
-    with pytest.raises(HashellError, match="authkey of node2 is another key than that of node1 .*cluster copy"):
+    with pytest.raises(HashellError, match="authkey differs between node2 and node1 .*cluster copy"):
         read_credentials([member("node1", {DEFAULT_KEY: b"a"}), member("node2", {DEFAULT_KEY: b"b"})])
 
 

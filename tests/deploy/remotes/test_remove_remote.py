@@ -58,5 +58,5 @@ def test_a_node_is_found_by_its_machine(monkeypatch: pytest.MonkeyPatch) -> None
     addresses = {"rack7": "192.0.2.7", "192.0.2.7": "192.0.2.7"}
     monkeypatch.setattr(remove_remote, "resolve_address", lambda name: addresses.get(name, ""))
     assert remove_remote.find(_Running("true"), "rack7").name == "web1"  # type: ignore[arg-type]
-    with pytest.raises(HashellError, match="nobody is no remote node"):
+    with pytest.raises(HashellError, match="nobody is not a remote node"):
         remove_remote.find(_Running("true"), "nobody")  # type: ignore[arg-type]

@@ -86,7 +86,7 @@ def test_an_address_has_to_be_one_of_its_machine() -> None:
     assert "node2 does not have the address 192.0.2.12" in wrong
     assert faults(generate_corosync_conf("o", {"node1": "2001:db8::11", "node2": "::1"}), one, two) == ([], [])
     (wrong,), _ = faults(generate_corosync_conf("o", {"node1": "nowhere.invalid"}), one)
-    assert "nowhere.invalid of node1 is no address" in wrong
+    assert "cannot resolve nowhere.invalid, an address of node1" in wrong
 
 
 def test_an_address_that_is_gone_for_a_while_holds_no_other_change_up() -> None:

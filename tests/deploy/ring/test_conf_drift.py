@@ -25,5 +25,5 @@ def test_only_what_all_nodes_have_to_agree_on_counts(tmp_path: Path) -> None:
     assert detect_conf_drift([own, same]) is None
     other = _machine(tmp_path, "node3", generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
     found = detect_conf_drift([own, same, other])
-    assert found is not None and found.text() == "corosync.conf on node3 is not the one of this machine"
+    assert found is not None and found.text() == "corosync.conf on node3 differs from the local one"
     assert "corosync diff" in found.remedy()

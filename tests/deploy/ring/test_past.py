@@ -52,7 +52,7 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(conffile, "check_machines", quiet)
     for module in (cluster_join, cluster_remove):
-        monkeypatch.setattr(module, "locked", lambda *_: nullcontext())
+        monkeypatch.setattr(module, "lock_node_list", lambda *_: nullcontext())
     return files
 
 
@@ -131,6 +131,6 @@ def test_a_removal_does_not_end_the_cluster_that_a_machine_is_in_by_now(
     lines: list[str] = []
     monkeypatch.setattr(cluster_remove, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
     cluster_remove.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
-    assert "  have the cluster forget node3" in lines
+    assert "  delete node node3 from the cluster" in lines
     assert ("  stop the cluster on node3" in lines) == stopped
     assert ("  delete the files of the cluster on node3" in lines) == stopped

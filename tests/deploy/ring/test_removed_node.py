@@ -56,7 +56,7 @@ def machines(*texts: str) -> list[Host]:
 def test_it_says_so_and_how_it_comes_back() -> None:
     found = removed_node.detect_removal(machines(conf("node1", "node2"), ""))
     assert found is not None
-    assert found.text() == "node3 was removed from cluster web, which goes on without it on node1 node2"
+    assert found.text() == "node3 was removed from cluster web, which now consists of node1 node2"
     assert "`cluster stop`, then delete /etc/corosync/corosync.conf" in found.remedy()
     assert "`cluster join -c node1`" in found.remedy()
 

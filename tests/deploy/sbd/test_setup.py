@@ -72,7 +72,7 @@ def test_an_empty_disk_is_initialised() -> None:
 @pytest.mark.parametrize(
     ("disks", "message"),
     [
-        ((EMPTY, ""), "node2: /dev/sdb is no block device"),
+        ((EMPTY, ""), "node2: /dev/sdb is not a block device"),
         ((EMPTY, EMPTY.replace("8388608", "99")), "not the same disk on node1 and node2"),
         ((EMPTY + HEADER, EMPTY + HEADER.replace("d70d03b4", "ffffffff")), "not the same disk on node1 and node2"),
         ((EMPTY, EMPTY.replace("/dev/sdb ", "/dev/sdb /srv")), "node2: /dev/sdb is in use by /srv"),

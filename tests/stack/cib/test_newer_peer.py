@@ -35,7 +35,7 @@ def test_a_newer_peer_spreads_its_cib() -> None:
     assert ops[0] == "ping" and "cib_sync" in ops and ops[-1] == "cib_replace"
     assert nodes["n1"].digest() == nodes["n2"].digest()
     assert CibVersion.of(nodes["n1"].document) == CibVersion.of(ahead)
-    assert logged[-1] == "the CIB of n2 takes the place of ours: 0.0.9 for 0.0.0"
+    assert logged[-1] == "replaced the local CIB with that of n2: 0.0.0 -> 0.0.9"
 
 
 def test_copies_are_compared_also_when_nothing_has_changed_here() -> None:

@@ -259,8 +259,8 @@ _WRITER = """
 import sys
 from pathlib import Path
 from hashell.model.cib.document import empty_cib
-from hashell.stack.cib.storage import CibStorage, Folder, Untouched
-storage = CibStorage(Folder(Path(sys.argv[1])))
+from hashell.stack.cib.storage import CibDirectory, CibStorage
+storage = CibStorage(CibDirectory(Path(sys.argv[1])))
 document = empty_cib()
 for epoch in range(1, 10**6):
     document.set("epoch", str(epoch))

@@ -54,7 +54,7 @@ async def test_a_copy_with_a_wrong_digest_is_refused(stack, told) -> None:
     wrong.set("digest", "0" * 32)
     for _ in range(20):
         say(stack, wrong)
-    await until(lambda: "does not have the digest" in told.text)
+    await until(lambda: "digest mismatch" in told.text)
     assert digest_v2(await client.query()) == digest_v2(cib)
     await client.create("resources", parse(DUMMY.format("after")))
     assert [e.get("id") for e in await client.query("resources")] == ["kept", "after"]

@@ -161,7 +161,7 @@ class Site:
             line
             for node in self.nodes.names
             for line in self.log(node)
-            if line.startswith(("Traceback", "  File ")) or "could not be handled" in line
+            if line.startswith(("Traceback", "  File ")) or "cannot handle a packet" in line
         ]
 
 
@@ -323,7 +323,7 @@ async def test_a_user_who_is_no_member(site: Site) -> None:
         services = 3 * (*hostile.CS_SERVICES, *hostile.CRM_SERVICES)
         answers = await asyncio.to_thread(hostile.knock_as_nobody, settings, services)
         assert answers == [errno.EACCES] * len(services), answers
-        told = [line for line in site.log("node1")[logged:] if "refused, not allowed" in line]
+        told = [line for line in site.log("node1")[logged:] if "not allowed to connect" in line]
         assert len(told) == len(set(told)) >= len(hostile.CRM_SERVICES)
 
 
@@ -388,7 +388,7 @@ async def test_agents_that_misbehave(site: Site) -> None:
         assert await cluster.wait_idle(60)
     shown = site.crm("status")
     assert shown.returncode == 0 and "Traceback" not in shown.stderr + shown.stdout
-    said = {**AGENTS, "locked": ("", "may not be executed"), "notscript": ("", "Exec format error")}
+    said = {**AGENTS, "locked": ("", "is not executable"), "notscript": ("", "Exec format error")}
     for name, (_start, words) in said.items():
         lines = [line for line in shown.stdout.splitlines() if f"bad-{name}" in line]
         assert any(words.lower() in line.lower() for line in lines), (name, lines)

@@ -52,7 +52,7 @@ async def test_a_service_that_dies_under_a_frozen_executor_is_served_again(stage
 
     async def told() -> bool:
         board = await stage.board()
-        return board is not None and any("lrmd does not answer on" in problem.what for problem in problems_of(board))
+        return board is not None and any("lrmd is not responding on" in problem.what for problem in problems_of(board))
 
     await until("a problem on the board", told)
     await until("the page served again", lambda: asyncio.to_thread(watch.fetch))

@@ -199,7 +199,7 @@ async def test_half_a_turn_is_the_last_of_a_daemon(site: Site, daemon: str) -> N
     await until("both nodes online", site.online)
     before = site.daemons(daemon)
     assert all(before), before
-    failed = site.log().count("internal error, the daemon ends")
+    failed = site.log().count("internal error, exiting")
     trigger = site.base / f"break-{daemon}"
     trigger.touch()
     count = 0
@@ -218,7 +218,7 @@ async def test_half_a_turn_is_the_last_of_a_daemon(site: Site, daemon: str) -> N
 
     await until("the next process of the daemon", anew)
     await until("both nodes online again", site.online)
-    assert site.log().count("internal error, the daemon ends") == failed + 1
+    assert site.log().count("internal error, exiting") == failed + 1
     assert re.search(rf"\b{daemon} ended with exit code 70\b", site.log())
 
 

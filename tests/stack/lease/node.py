@@ -182,7 +182,8 @@ def _replace_qdisc(*commands: str) -> None:
 async def _police(found: Filter) -> None:
     card = socket.if_nametoindex("wire0")
     keeper = InterfaceWatcher(found, NOTES)
-    await _until(lambda: not keeper.failure)
+    # A worker thread that is still running would add the clsact qdisc again.
+    await _until(lambda: not keeper.failure and keeper._work is not None and keeper._work.done())
     _replace_qdisc("del dev wire0 clsact", "add dev wire0 ingress")  # the keeper's loop does not run in between
     assert not found.covers(card)
     await _until(lambda: keeper.failure)

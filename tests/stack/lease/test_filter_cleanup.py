@@ -50,22 +50,22 @@ def test_addresses_are_released_once_they_are_on_no_card(
     left = Left()
     monkeypatch.setattr(filter_cleanup, "list_addresses", lambda: present)
     monkeypatch.setattr(filter_cleanup.Filter, "find", lambda _folder: left)
-    monkeypatch.setattr(hashelld.prepare, "check_not_running", lambda _settings: None)
+    monkeypatch.setattr(hashelld.startup_checks, "check_not_running", lambda _settings: None)
     assert hashelld.main(["--release"]) == code
     assert left.fate == fate
-    assert ("fd00::9 is still on a card" in capsys.readouterr().err) == bool(code)
+    assert ("fd00::9 is still assigned here" in capsys.readouterr().err) == bool(code)
 
 
 @pytest.mark.parametrize(
     ("address", "deadline", "refusal"),
     [
         ("10.0.0.7/24", OPEN, ""),
-        ("10.0.0.7", 0, "this node is without the others"),
-        ("fd00::9", OPEN, "a resource has it"),
-        ("10.0.0.32", OPEN, "a resource has it"),
-        ("10.0.0.9", OPEN, "a resource has it"),
+        ("10.0.0.7", 0, "this node's lease has expired"),
+        ("fd00::9", OPEN, "a resource uses it"),
+        ("10.0.0.32", OPEN, "a resource uses it"),
+        ("10.0.0.9", OPEN, "a resource uses it"),
         ("10.0.0.6", OPEN, "`hashell resource refresh deleted` first"),
-        ("10.0.0.8", OPEN, "the cluster has not started it on this machine"),
+        ("10.0.0.8", OPEN, "the cluster has not started it on this host"),
     ],
 )
 def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
@@ -95,7 +95,7 @@ def test_nor_where_no_node_says_what_is_configured(
 ) -> None:
     settings = NodeSettings(state_dir=tmp_path, run_dir=tmp_path, embedded=True)
     monkeypatch.setattr(hashelld, "load_settings", lambda _arguments: settings)
-    assert hashelld.main(["--forget", "10.0.0.7"]) == 1 and "start the node first" in capsys.readouterr().err
+    assert hashelld.main(["--forget", "10.0.0.7"]) == 1 and "start the node and retry" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("runs_with", ["10.0.0.7", "10.0.0.8"])

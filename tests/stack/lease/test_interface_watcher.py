@@ -41,7 +41,7 @@ class Covered:
         self._loop.call_soon_threadsafe(self.done.set)
 
 
-@pytest.mark.parametrize("first", ["watch_cards", "list_addresses", "list_cards"])
+@pytest.mark.parametrize("first", ["watch_interfaces", "list_addresses", "list_interfaces"])
 async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatch: pytest.MonkeyPatch) -> None:
     works: Callable[[], object] = getattr(interface_watcher, first)
     failures: list[str] = []

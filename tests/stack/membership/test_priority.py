@@ -11,7 +11,7 @@ import pytest
 PROGRAM = """
 import asyncio, os, sys, time
 from hashell.stack.membership import priority
-priority._REST = 0.0
+priority._RESTORE_DELAY = 0.0
 
 async def main():
     print(priority.raise_priority(True, "min"))
@@ -19,11 +19,12 @@ async def main():
         if sys.argv[1] == "pausing":
             sum(range(500_000))
             time.sleep(0.001)
-            if time.process_time() > 2 * priority.SPIN:
+            if time.process_time() > 2 * priority.RTTIME_SOFT_LIMIT:
                 break
     print(os.sched_getscheduler(0) == os.SCHED_RR)
     await asyncio.sleep(0.01)
     print(os.sched_getscheduler(0) == os.SCHED_RR)
+    time.sleep(0.001)  # resets RLIMIT_RTTIME's counter before the exit removes the SIGXCPU handler
 
 asyncio.run(main())
 """

@@ -75,4 +75,4 @@ async def test_a_reload_looks_up_names_beside_the_ring(lab: Lab, server: NameSer
     write(lab, 1200, {3: "nobody.test"})
     host.reload()
     await until(lambda: "config.reload_error_message" in host.node.cmap.values)
-    assert "nobody.test has no address" in str(host.node.cmap.get("config.reload_error_message").python())
+    assert "cannot resolve ring0_addr nobody.test" in str(host.node.cmap.get("config.reload_error_message").python())

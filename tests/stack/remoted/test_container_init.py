@@ -38,7 +38,7 @@ def test_settings_are_read_where_they_are_meant(tmp_path, wish, pid, first, read
 
 PROGRAM = """
 import os, signal, sys
-from hashell.stack.remoted.container_init import stay
+from hashell.stack.remoted.container_init import run_as_init
 
 def run():
     if sys.argv[1] == "told":
@@ -52,7 +52,7 @@ def run():
         os.kill(os.getpid(), signal.SIGKILL)
     return int(sys.argv[1])
 
-sys.exit(stay(run))
+sys.exit(run_as_init(run))
 """
 
 

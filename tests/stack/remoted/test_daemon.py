@@ -128,15 +128,15 @@ async def test_what_keeps_it_from_starting_is_said_with_the_remedy(settings: Nod
         finally:
             await daemon.close()
 
-    with pytest.raises(HashellError, match=r"none, cannot be used: No such file .*copy the file"):
+    with pytest.raises(HashellError, match=r"cannot use .*/none: No such file .*copy the file"):
         await start(PCMK_authkey_location=str(tmp_path / "none"))
     key = {"PCMK_authkey_location": str(tmp_path / "key")}
     (tmp_path / "key").write_text("k")
-    with pytest.raises(HashellError, match="PCMK_remote_port is http, which is no port"):
+    with pytest.raises(HashellError, match="PCMK_remote_port is http, which is not a valid port"):
         await start(**key, PCMK_remote_port="http")
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = str(taken.getsockname()[1])
-        with pytest.raises(HashellError, match=rf"port {port} .* at 127.0.0.1: .* in use .*PCMK_remote_port"):
+        with pytest.raises(HashellError, match=rf"port {port} at 127.0.0.1: .* in use .*PCMK_remote_port"):
             await start(**key, PCMK_remote_port=port, PCMK_remote_address="127.0.0.1")
 
 

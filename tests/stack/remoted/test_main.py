@@ -22,7 +22,7 @@ def test_the_program_says_what_it_takes():
     assert asked.returncode == 0 and "--settings FILE" in asked.stdout
     for words in (["--prot", "3"], ["--port"]):
         wrong = say("hashell.stack.remoted.main", *words)
-        assert wrong.returncode == 64 and f"{words[0]} is no option with a value" in wrong.stderr
+        assert wrong.returncode == 64 and f"unknown option or missing value: {words[0]}" in wrong.stderr
 
 
 @pytest.mark.parametrize("program", [["hashell.stack.remoted.main"], ["hashell.stack.hashelld", "--remote"]])
@@ -37,4 +37,4 @@ def test_without_a_key_the_file_is_named(settings, tmp_path):
     file.write_text(settings.to_json())
     wrong = say("hashell.stack.remoted.main", f"--settings={file}", PCMK_authkey_location=str(tmp_path / "authkey"))
     assert wrong.returncode == 78
-    assert f"hashell-remoted: error: the key of remote nodes, {tmp_path / 'authkey'}, cannot be used" in wrong.stderr
+    assert f"hashell-remoted: error: cannot use the Pacemaker Remote key {tmp_path / 'authkey'}" in wrong.stderr

@@ -143,7 +143,7 @@ def test_a_killed_daemon_is_back(node):
     first = until(node.idle)
     os.kill(first[0], signal.SIGKILL)
     second = until(lambda: [pid for pid in node.idle() if pid not in first])
-    assert second and "attrd was ended by signal 9" in node.log()
+    assert second and "attrd was terminated by signal 9" in node.log()
 
 
 def test_daemons_do_not_survive_a_killed_supervisor(node):
@@ -173,7 +173,10 @@ def test_in_the_background_the_starter_returns_when_the_ring_answers(node):
     second = node.start(membership="ring")
     _out, errors = second.communicate(timeout=DEADLINE)
     assert second.returncode == 108
-    assert errors == f"hashelld: error: this node runs already (process {pid}) (stop it first: hashell cluster stop)\n"
+    assert (
+        errors
+        == f"hashelld: error: this node is already running (process {pid}) (stop it first: hashell cluster stop)\n"
+    )
     os.kill(pid, signal.SIGTERM)
     until(lambda: running_pid(node.settings) == 0)
 

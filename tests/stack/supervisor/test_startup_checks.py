@@ -17,10 +17,10 @@ def test_a_node_that_is_fenced_by_disk_does_not_start_without_sbd(tmp_path: Path
     needed, pid = tmp_path / "sbd.conf", tmp_path / "sbd.pid"
     check_sbd(NodeSettings(), needed, pid)
     needed.touch()
-    with pytest.raises(HashellError, match="sbd does not run"):
+    with pytest.raises(HashellError, match="sbd is not running"):
         check_sbd(NodeSettings(), needed, pid)
     pid.write_text(f"{1:>10}\n")
-    with pytest.raises(HashellError, match="sbd does not run"):
+    with pytest.raises(HashellError, match="sbd is not running"):
         check_sbd(NodeSettings(), needed, pid)
     sbd = tmp_path / "sbd"
     sbd.symlink_to("/bin/cat")
@@ -40,6 +40,6 @@ def test_a_node_waits_for_the_sbd_that_systemd_starts_beside_it(tmp_path: Path) 
     await_sbd(NodeSettings(), beside, 0, start)
     assert not started.exists()
     beside.symlink_to("/dev/null")
-    with pytest.raises(HashellError, match="sbd does not run"):
+    with pytest.raises(HashellError, match="sbd is not running"):
         await_sbd(NodeSettings(), beside, 0, start)
     assert started.exists()

@@ -79,7 +79,7 @@ async def test_a_client_that_stops_reading_is_given_up_and_nobody_else_waits(new
         while len(heard) < said:
             await asyncio.sleep(0.005)
     assert said >= 60, "no client is given up for a moment's pause"
-    assert len([r for r in caplog.records if "does not read" in r.getMessage()]) == 1
+    assert len([r for r in caplog.records if "is not reading" in r.getMessage()]) == 1
     mute.close()
     await good.close()
 

@@ -151,7 +151,7 @@ async def test_a_bomb_of_a_peer_is_dropped(ring, caplog):
         ring.deliver(b"cib\0", 1, 77, data)
     await until(lambda: daemon.got)
     assert daemon.got == [("node1", '<hi src="node1"/>')]
-    assert "would become" in caplog.text
+    assert "would expand" in caplog.text
     await daemon.link.close()
 
 

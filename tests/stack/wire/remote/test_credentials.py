@@ -25,7 +25,7 @@ def test_three_files_take_the_place_of_the_key(tmp_path):
     with pytest.raises(HashellError, match="PCMK_crl_file cannot be used: No such file.*PEM file"):
         read_credentials({**files, "PCMK_crl_file": str(tmp_path / "gone")})
     del files["PCMK_key_file"]
-    with pytest.raises(HashellError, match="no key, cannot be used"):
+    with pytest.raises(HashellError, match="cannot use .*/no key:"):
         read_credentials(files, tmp_path / "no key")
 
 
@@ -33,5 +33,5 @@ def test_three_files_take_the_place_of_the_key(tmp_path):
 def test_a_key_that_is_missing_is_told_with_the_remedy(tmp_path, content, reason):
     if content is not None:
         (tmp_path / "authkey").write_bytes(content)
-    with pytest.raises(HashellError, match=rf"authkey, cannot be used: {reason} \(copy the file from a node"):
+    with pytest.raises(HashellError, match=rf"cannot use .*/authkey: {reason} \(copy the file from a node"):
         read_credentials({}, tmp_path / "authkey")

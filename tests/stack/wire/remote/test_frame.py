@@ -76,7 +76,7 @@ def test_the_other_order_of_bytes_and_compressed_texts_are_read():
 @pytest.mark.parametrize(
     ("begin", "reason"),
     [
-        (header(magic=0x47455420), "begins with 0x47455420"),
+        (header(magic=0x47455420), "magic number 0x47455420"),
         (
             header(total=2**32 - 1, plain=2**32 - 41),
             f"4294967295 bytes is announced, the limit is {PRIVILEGED_XML_LIMITS.size}",

@@ -125,16 +125,16 @@ async def test_what_is_no_message_ends_the_connection_and_bad_xml_does_not(caplo
         assert caplog.text.count("unreadable message from 127.0.0.1") == 3
         host._session.write(b"GET / HTTP/1.1\r\nHost: somebody-who-is-lost\r\n\r\n")
         host._flush()
-        assert "a message begins with" in await soon(server.closed)
+        assert "bad magic number" in await soon(server.closed)
         assert await soon(ends) == "the other end closed the connection"
 
 
 async def test_another_key_is_refused_at_both_ends(caplog):
     async with remote() as server:
-        with pytest.raises(HashellError, match=r"do not trust each other.*same /etc/pacemaker/authkey"):
+        with pytest.raises(HashellError, match=r"TLS authentication .* failed.*same /etc/pacemaker/authkey"):
             await connect(server.port, Credentials(b"another"))
         assert not server.streams
-    assert "127.0.0.1 is not let in" in caplog.text
+    assert "rejected the connection from 127.0.0.1" in caplog.text
 
 
 async def test_certificates_of_one_authority_are_accepted_and_others_refused(tmp_path, caplog):
@@ -145,9 +145,9 @@ async def test_certificates_of_one_authority_are_accepted_and_others_refused(tmp
         host.send(etree.Element("hello"))
         assert await soon(server.messages) == "<hello/>"
         host.close()
-        with pytest.raises(HashellError, match="do not trust each other"):
+        with pytest.raises(HashellError, match="TLS authentication .* failed"):
             await connect(server.port, foreign)
-        with pytest.raises(HashellError, match="do not trust each other"):
+        with pytest.raises(HashellError, match="TLS authentication .* failed"):
             await connect(server.port, KEY)
 
 
@@ -162,14 +162,14 @@ async def test_a_remote_that_refuses_our_certificate_says_so_when_we_think_we_ar
             await connect(server.port, Credentials(certificates=mixed), on_closed=ends.put_nowait)
         except HashellError as error:
             ends.put_nowait(str(error))
-        assert "refuses" in await soon(ends)
+        assert "TLS alert" in await soon(ends)
         assert not server.streams
 
 
 async def test_nobody_there_and_somebody_who_says_nothing():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
-        with pytest.raises(HashellError, match=rf"port {port}: nothing came within 0.2 s.*firewall"):
+        with pytest.raises(HashellError, match=rf"port {port}: timed out after 0.2 s.*firewall"):
             await RemoteStream.connect("127.0.0.1", port, KEY, timeout=0.2)
     with pytest.raises(HashellError, match=rf"at 127.0.0.1 port {port}: .*start hashell-remoted"):
         await connect(port)
@@ -191,7 +191,7 @@ async def test_whoever_does_not_prove_himself_is_sent_away(monkeypatch, caplog):
         async with asyncio.timeout(DEADLINE):
             assert await reader.read() == b""
         writer.close()
-    assert "did not prove itself" in caplog.text
+    assert "handshake did not finish" in caplog.text
 
 
 def test_without_the_library_the_package_is_named(monkeypatch):
@@ -223,7 +223,7 @@ async def test_connections_that_say_nothing_keep_nobody_out(monkeypatch, caplog)
         assert await soon(server.messages) == "<hello/>"
         async with asyncio.timeout(DEADLINE):
             assert await silent[0][0].read() == b""
-        assert caplog.text.count("too many others want to come in") >= 15
+        assert caplog.text.count("too many pending TLS handshakes") >= 15
         for _reader, writer in silent:
             writer.close()
         host.close()

@@ -17,6 +17,7 @@ from hashell.model.options.cluster import PROPERTIES
 
 Element = etree._Element
 
+_ROLE_ATTRIBUTES = ("role", "rsc-role", "with-rsc-role")
 _RENAMED_META = {"master-max": "promoted-max", "master-node-max": "promoted-node-max"}
 _RENAMED_PROPERTIES = {
     "crmd-finalization-timeout": "join-finalization-timeout",
@@ -49,7 +50,8 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
     for statement in list(converted):
         if statement.keyword == "property":
             for pair in statement.element.findall("nvpair[@name][@value]"):
-                _convert_property(cib, statement, pair, converted)
+                if _read_pair(pair) not in statement.preserved:
+                    _convert_property(cib, statement, pair, converted)
         if statement.keyword == "ms" and cib.schema_version >= (4, 0):
             _convert_master(cib, statement)
         if cib.schema_version >= (3, 1):
@@ -57,6 +59,19 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
         if not cib.has_legacy_roles:
             _convert_roles(cib, statement)
     return converted
+
+
+def preserve_stored(statement: Statement, stored: Element) -> Statement:
+    """Return a copy of `statement` in which the settings that `stored` already has will not be converted.
+
+    The cluster may ignore an obsolete setting, so converting it during an unrelated edit could put it into effect.
+    """
+    roles = [(name, each.get(name, "")) for each in stored.iter(etree.Element) for name in _ROLE_ATTRIBUTES]
+    return replace(statement, preserved=frozenset((*roles, *map(_read_pair, stored.iter("nvpair")))))
+
+
+def _read_pair(pair: Element) -> tuple[str, str]:
+    return pair.get("name", ""), pair.get("value", "")
 
 
 def _locate(statement: Statement, text: str) -> Place | None:
@@ -105,7 +120,8 @@ def _convert_master(cib: Cib, statement: Statement) -> None:
 def _convert_limits(cib: Cib, statement: Statement) -> None:
     for block in statement.element.iter("meta_attributes"):
         for pair in block.findall("nvpair"):
-            if name := _RENAMED_META.get(pair.get("name", "").replace("_", "-")):
+            name = _RENAMED_META.get(pair.get("name", "").replace("_", "-"))
+            if name and _read_pair(pair) not in statement.preserved:
                 _rename(cib, statement, pair, name)
     for container in statement.element.iterchildren("docker", "podman") if cib.schema_version >= (4, 0) else ():
         if "masters" in container.attrib and "promoted-max" not in container.attrib:
@@ -121,11 +137,11 @@ def _convert_roles(cib: Cib, statement: Statement) -> None:
         return replaced.setdefault(role, new) if new else role
 
     for element in statement.element.iter(etree.Element):
-        for name in ("role", "rsc-role", "with-rsc-role"):
-            if role := element.get(name):
+        for name in _ROLE_ATTRIBUTES:
+            if (role := element.get(name)) and (name, role) not in statement.preserved:
                 element.set(name, convert(role))
     for pair in _find_pairs(statement.element.iter("meta_attributes"), "target-role"):
-        if role := pair.get("value"):
+        if (role := pair.get("value")) and _read_pair(pair) not in statement.preserved:
             pair.set("value", convert(role))
     if statement.keyword == "monitor":
         resource, colon, role = statement.element.get("target", "").partition(":")

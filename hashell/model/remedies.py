@@ -9,14 +9,23 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
-_COMMAND = re.compile(r"`([^`]+)`")
+_COMMAND = re.compile(r"(\brun )?`([^`]+)`")
 
 
 def commands_in(text: str) -> list[str]:
     """Return the backtick-quoted commands in a text."""
-    return _COMMAND.findall(text)
+    return [command for _, command in _COMMAND.findall(text)]
 
 
 def translate_commands(text: str, called: Callable[[str], str]) -> str:
-    """Replace each backtick-quoted command in a text with `called(command)`."""
-    return _COMMAND.sub(lambda found: called(found[1]), text)
+    """Replace each backtick-quoted command in a text with `called(command)`.
+
+    A preceding "run" becomes "use" if the replacement is not a command, as in "use key c".
+    """
+
+    def translate(found: re.Match[str]) -> str:
+        verb, command = found.groups("")
+        replacement = called(command)
+        return ("use " if verb and command not in replacement else verb) + replacement
+
+    return _COMMAND.sub(translate, text)

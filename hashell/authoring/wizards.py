@@ -22,6 +22,7 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.checks.value_types import KINDS
 from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass
+from hashell.model.diagnostics import HashellError
 
 LIBRARY = Path(__file__).with_name("library")
 _PLACE = re.compile(r"\$\{([\w.-]+)\}")
@@ -105,6 +106,8 @@ class Wizard:
                 raise failed(
                     f"{self.name}: {parameter.name}={value} {problem}", parameter.about, reason="invalid-value"
                 )
+            if parameter.like and parameter.like not in found:
+                raise self._undefined_error(f"like of parameter {parameter.name}", parameter.like)
             if parameter.like and len(split_list_value(value)) != len(split_list_value(found[parameter.like])):
                 raise failed(
                     f"{self.name}: {parameter.name} has {len(split_list_value(value))} items and {parameter.like} has "
@@ -118,11 +121,23 @@ class Wizard:
         """Return the crm statements for these parameter values. Raises HashellError."""
         values = self.values(given)
         lines: list[str] = []
-        for line in self.text.strip().splitlines():
-            lines += _expand_line(line, values)
+        for number, line in enumerate(self.text.strip().splitlines(), 1):
+            try:
+                lines += _expand_line(line, values)
+            except KeyError as error:
+                raise self._undefined_error(f"line {number} of its text", error.args[0]) from None
         from hashell.grammar.render.formatter import format_text
 
         return format_text("\n".join(lines) + "\n")
+
+    def _undefined_error(self, place: str, name: str) -> HashellError:
+        """Return the error for a name that the wizard uses at `place`, where it has no value."""
+        owner, _, last = name.rpartition(".")
+        if last == "item" and (not owner or self.has(owner)):
+            hint = "list items exist only in a line starting with `*LIST `, whose lists must have the same length"
+        else:
+            hint = "declare it in a [[param]] table of the wizard's file, or correct the name"
+        return failed(f"wizard {self.name}: {place} refers to {name}, which is undefined", hint, reason="invalid-file")
 
 
 def split_list_value(value: str) -> list[str]:
@@ -205,9 +220,26 @@ def load_wizard(name: str) -> Wizard:
     try:
         data = tomllib.loads(path.read_text(encoding="utf-8"))
         parameters = tuple(WizardParameter(**p) for p in data.get("param", ()))
-        return Wizard(name, data["summary"], data["about"], data["text"], parameters)
-    except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, KeyError, TypeError) as error:
+        wizard = Wizard(name, data["summary"], data["about"], data["text"], parameters)
+        _check_types(wizard)
+    except KeyError as error:
+        raise failed(f"{path} is not a wizard: the key {error} is missing", "add it", reason="invalid-file") from None
+    except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, TypeError) as error:
         raise failed(f"{path} is not a wizard: {error}", "correct the file", reason="invalid-file") from None
+    return wizard
+
+
+def _check_types(wizard: Wizard) -> None:
+    """Raise TypeError if a value that must be a string is not one."""
+    values: list[tuple[str, object]] = [(key, getattr(wizard, key)) for key in ("summary", "about", "text")]
+    for each in wizard.parameters:
+        values += [
+            (f"{key} of {each.name}", getattr(each, key)) for key in ("name", "about", "default", "kind", "like")
+        ]
+        values += [(f"an alias of {each.name}", alias) for alias in each.names]
+    for key, value in values:
+        if not isinstance(value, str):
+            raise TypeError(f"{key} must be a quoted string")
 
 
 def wizard_names() -> list[str]:

@@ -8,13 +8,15 @@ from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.edit.legacy import preserve_stored
 from hashell.grammar.tree import Statement, keyword_of
 
 
 def put_statements(config: Configuration, statements: Sequence[Statement], instead: str = "") -> bool:
     """Apply statements, replacing the object `instead` if given. Return whether that object was renamed.
 
-    References follow a renamed object. Raises HashellError, leaving the configuration unchanged.
+    References follow a renamed object, and obsolete settings that it already has are not converted. Raises
+    HashellError, leaving the configuration unchanged.
     """
     if not instead:
         apply_statements(config, statements, Mode.CREATE)
@@ -25,6 +27,7 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
         for statement, name in zip(statements, names):
             if name and name != instead and _exists(config, statement, name):
                 raise object_error(f"{name} already exists", "choose another id")
+        statements = [preserve_stored(s, old) if s.keyword == keyword_of(old) else s for s in statements]
         heir = next((s for s in statements if s.keyword == keyword_of(old)), None)
         replaced = instead in names or "" in names
         if not replaced and heir is not None and old.tag != "node":

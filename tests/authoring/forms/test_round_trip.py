@@ -95,5 +95,14 @@ def test_a_form_says_of_which_parameters_rules_make_another() -> None:
     config = configured(
         "primitive a Dummy params rule #uname eq node1 state=/run/one params state=/run/all\nprimitive b Dummy"
     )
-    assert "where a rule holds, it has another state" in form_of(config, DESK, "a").about
+    assert "rules also set state" in form_of(config, DESK, "a").about
     assert "rule" not in form_of(config, DESK, "b").about
+
+
+def test_only_newly_typed_legacy_settings_are_converted() -> None:
+    config, name = configured("property batch-limit=3"), "cib-bootstrap-options"
+    etree.SubElement(config.get(name), "nvpair", id="old", name="stonith_enabled", value="false")
+    text = form_of(config, DESK, name).statement({}) + " no_quorum_policy=freeze"
+    put_statements(config, PARSER.parse_text(text).check(), name)
+    names = {pair.get("name") for pair in config.get(name)}
+    assert {"stonith_enabled", "no-quorum-policy"} <= names

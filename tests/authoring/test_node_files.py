@@ -63,7 +63,7 @@ def test_the_program_of_an_alert_can_be_run(monkeypatch: pytest.MonkeyPatch, tmp
     monkeypatch.setattr("hashell.authoring.node_files.run_on_other_nodes", lambda _environ, _command: [])
     config = configured(f"alert tell {program}")
     found = [one.message for one in check_files_exist(config, config.objects(), NodeFiles({}).has)]
-    assert found == [f"no node can run {program}, so nobody is told"]
+    assert found == [f"no node can run {program}, so no alerts will be sent"]
     program.chmod(0o755)
     assert not list(check_files_exist(config, config.objects(), NodeFiles({}).has))
 
@@ -74,7 +74,7 @@ def test_a_card_that_no_node_has_is_told() -> None:
         one.message
         for one in check_interfaces_exist(config, config.objects(), lambda path, _runs: path.endswith("/lo"))
     ]
-    assert found == ["no node has a network card named eth9"]
+    assert found == ["no node has a network interface named eth9"]
     assert not list(check_interfaces_exist(config, config.objects(), lambda _path, _runs: None))
     made = configured("primitive vip IPaddr2 params nic=eth9\nprimitive card ocf:heartbeat:iface-vlan")
     assert not list(check_interfaces_exist(made, made.objects(), lambda _path, _runs: False))

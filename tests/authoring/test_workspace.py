@@ -87,7 +87,7 @@ def test_who_switches_fencing_off_is_told_what_that_means(path: Path) -> None:
     space = open_workspace(path, user)
     write(space, "property stonith-enabled=false")
     assert space.commit()
-    assert any("fencing is switched off: a node that is lost" in text for text in user.told)
+    assert any("fencing is disabled: a lost node" in text for text in user.told)
 
 
 def _with_address(path: Path) -> None:
@@ -106,12 +106,12 @@ def test_the_address_of_a_running_service_is_not_given_to_another_without_asking
     write(space, "primitive second IPaddr2 params ip=0::1 op monitor interval=10s")
     with pytest.raises(HashellError):
         space.commit()
-    assert "second: ::1 is the address of ip, which runs and would lose it" in user.told
-    told = next(one for one in space.findings()[1] if "would lose it" in one.text())
+    assert "second: ::1 is already used by the running resource ip" in user.told
+    told = next(one for one in space.findings()[1] if "already used by the running" in one.text())
     assert "choose another ip for second" in told.remedy() and "`" not in told.remedy()  # the cluster has no second
     space.undo()
     write(space, "primitive second IPaddr2 params ip=0::1 op monitor interval=10s meta target-role=Stopped")
-    assert not [each for each in space.findings()[1] if "would lose it" in each.text()]
+    assert not [each for each in space.findings()[1] if "already used by the running" in each.text()]
 
 
 def test_what_falls_apart_with_a_group_is_told_though_it_did_not_change(path: Path) -> None:
@@ -146,8 +146,8 @@ def test_stars_are_no_secret(path: Path) -> None:
     write(space, "primitive power stonith:fence_apc params ip=192.0.2.1 username=u password=******")
     with pytest.raises(HashellError):
         space.commit()
-    assert any("password is ******, which only stands for a secret" in text for text in user.told)
-    with pytest.raises(HashellError, match="only stands for a secret"):
+    assert any("password is ******, the placeholder for a redacted secret" in text for text in user.told)
+    with pytest.raises(HashellError, match="placeholder for a redacted secret"):
         set_parameter(space.config, "db", "passwd", "******")
 
 

@@ -103,9 +103,9 @@ async def test_where_only_a_part_without_quorum_answers_it_does_not_say_that_not
     first, second, app = pair()
     first.cib, second.unreachable = cut_off(), True
     async with app.run_test(size=(120, 34)) as pilot:
-        await until(pilot, lambda: "THIS HALF HAS NO QUORUM, node2 node3 may be serving" in header(app))
+        await until(pilot, lambda: "NO QUORUM ON THIS SIDE, node2 node3 may be serving" in header(app))
         assert "resources 0/4 + 4 not seen from here" in header(app)
-        assert "look there first" in text_of(app, "#problems-line")
+        assert "check there first" in text_of(app, "#problems-line")
         assert not any(word in "".join(rows(app)["db"]) for word in ("stopped", "SHOULD RUN"))
 
 

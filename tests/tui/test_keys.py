@@ -249,11 +249,11 @@ async def _undo(stage: Stage, app: Monitor, pilot: Pilot[int]) -> None:
     await press(pilot, "T", "y")
     await until(pilot, lambda: len(stage.operator.changes) == 1)
     await press(pilot, "z")
-    assert any("What has moved may stay" in str(label.render()) for label in app.screen.query(Label))
+    assert any("Moved resources may stay" in str(label.render()) for label in app.screen.query(Label))
     await press(pilot, "y")
     await until(pilot, lambda: stage.operator.taken_back == ["stop db"])
     await press(pilot, "z")
-    assert any("nothing to take back" in n.message for n in app._notifications)
+    assert any("nothing to undo" in n.message for n in app._notifications)
 
 
 @scene("next_theme")
@@ -300,7 +300,7 @@ async def test_a_refused_action_says_why_and_cannot_be_taken_back() -> None:
         await go(app, pilot, "db")
         await press(pilot, "T", "y")
         await until(pilot, lambda: any("the cluster says no" in n.message for n in app._notifications))
-        assert not any("takes it back" in n.message for n in app._notifications)
+        assert not any("undoes it" in n.message for n in app._notifications)
 
 
 async def test_a_problem_is_shown_whole_and_ended_by_the_key_that_it_names() -> None:
@@ -308,7 +308,7 @@ async def test_a_problem_is_shown_whole_and_ended_by_the_key_that_it_names() -> 
     async with stage.open(size=(150, 34)) as (app, pilot):
         await press(pilot, "2")
         grid = app.grid()
-        assert "the database is gone); key c on db once the cause is gone" in grid.render_line(1).text
+        assert "the database is gone); fix the cause, then use key c on db" in grid.render_line(1).text
         assert "db prefers node2 (cli-prefer-db): key u on db ends it" in grid.render_line(2).text
         await press(pilot, "c", "y", "down", "u", "y")
         await until(pilot, lambda: stage.operator.actions == [Action("cleanup", "db"), Action("clear", "db")])

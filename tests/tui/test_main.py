@@ -91,7 +91,7 @@ async def test_what_was_changed_again_is_not_taken_back(source: FileSource) -> N
     await operator.carry_out(Action("start", "db"))
     before = source.path.read_text()
     assert change is not None
-    with pytest.raises(HashellError, match="target-role of db is Started now, and was to be deleted"):
+    with pytest.raises(HashellError, match="target-role of db is now Started, but was to be deleted"):
         await operator.take_back(change)
     assert source.path.read_text() == before
 
@@ -183,4 +183,4 @@ def test_a_file_without_its_option_is_told_that(
     if name:
         path.touch()
     assert main([str(path)]) == ExitCode.USAGE
-    assert capsys.readouterr().err == f"error: {path} needs its option: hashell monitor {option} {path}\n"
+    assert capsys.readouterr().err == f"error: {path} must follow an option: hashell monitor {option} {path}\n"

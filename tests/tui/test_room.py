@@ -104,7 +104,7 @@ async def test_a_story_that_is_older_than_the_table_says_so(monkeypatch: pytest.
         app.grid().go_to("web")
         await until(pilot, lambda: str(told.render()).startswith("web"))
         app.grid().go_to("db")
-        await until(pilot, lambda: str(told.render()).startswith("(a moment ago"))
+        await until(pilot, lambda: str(told.render()).startswith("(outdated"))
         known.set()
         await until(pilot, lambda: str(told.render()).startswith("db"))
 
@@ -123,7 +123,7 @@ async def test_of_a_cluster_that_was_not_read_yet_no_problem_is_told() -> None:
 
 def test_what_is_cut_off_ends_with_no_heading() -> None:
     shown = render_lines(["db", "  runs", "", "Last operations", "  start", "  monitor"], 40)
-    assert [line.plain for line in truncate_lines(shown, 5)] == ["db", "  runs", "… 4 more lines: Enter tells all"]
+    assert [line.plain for line in truncate_lines(shown, 5)] == ["db", "  runs", "… 4 more lines: Enter shows all"]
     assert truncate_lines(shown, 6) == shown
 
 

@@ -33,7 +33,7 @@ async def test_the_themes_are_named_in_the_help_and_to_who_guesses_one() -> None
     assert all(theme.name in build_parser().format_help() for theme in THEMES)
     app = Monitor([Stage().watched], theme="light")
     async with app.run_test(size=(200, 30), notifications=True) as pilot:
-        await until(pilot, lambda: any("there is no theme light" in line for line in lines(app)))
+        await until(pilot, lambda: any("unknown theme light" in line for line in lines(app)))
 
 
 def style_of(app: Monitor, text: str) -> Style:

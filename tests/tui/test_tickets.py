@@ -26,9 +26,9 @@ async def test_a_ticket_is_given_and_taken_by_keys(tmp_path: Path) -> None:
         assert rows(app)["paris"][-1] == "db needs the ticket paris, else it stops"
         for key, effect, state in (
             ("s", "db stops", ["granted", "standby"]),
-            ("s", "Use the ticket paris again?", ["granted", ""]),
+            ("s", "Activate the ticket paris?", ["granted", ""]),
             ("T", "db stops", ["revoked", ""]),
-            ("S", "whether another site still has it", ["granted", ""]),
+            ("S", "whether another site still holds it", ["granted", ""]),
         ):
             await press(pilot, key)
             await until(pilot, lambda effect=effect: effect in question(app) and not app.is_dealing)

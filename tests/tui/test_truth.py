@@ -141,7 +141,7 @@ async def test_what_ends_a_silence_is_read_as_a_whole() -> None:
 async def test_a_large_screen_tells_of_what_is_under_the_cursor() -> None:
     async with Stage(cluster(db_failed=True)).open((200, 60)) as (app, pilot):
         app.grid().go_to("db", "node2")
-        await until(pilot, lambda: "What happened to db" in " ".join(lines(app)))
+        await until(pilot, lambda: "Events for db" in " ".join(lines(app)))
         await until(pilot, lambda: "its monitor on node2 failed" in " ".join(lines(app)))
         await pilot.resize_terminal(80, 27)
         await until(pilot, lambda: "db" in str(app.query_one("#beside-story").render()).partition("more lines")[0])
@@ -203,5 +203,5 @@ async def test_a_drawing_greets_without_alarms(tmp_path: Path, text: str) -> Non
     app = Monitor([target_for_source(FileSource(drawn))])
     async with app.run_test(size=(120, 40)) as pilot:
         await until(pilot, lambda: "no problems" in text_of(app, "#problems-line"))
-        assert "a configuration that no cluster runs" in header(app)
+        assert "offline configuration" in header(app)
         assert not any(word in line for line in lines(app) for word in ("NONE", "quorum", "UNCLEAN", "SHOULD RUN"))

@@ -54,4 +54,4 @@ def test_what_was_taken_back_is_a_comment_as_is_what_took_it_back() -> None:
     ]
     lines = list(format_script(done, undone=(12.5, 45)))  # one of them was made elsewhere
     assert [line.startswith("# ") for line in lines] == [False, True, True, True, True, False]
-    assert lines[1].endswith("taken back")
+    assert lines[1].endswith("rolled back")

@@ -73,7 +73,7 @@ def test_another_name_takes_all_that_refers_to_it_along(path: Path) -> None:
 
 def test_what_runs_keeps_its_name_and_is_deleted_only_by_force(path: Path) -> None:
     draft = draft_of(path, "db")
-    with pytest.raises(HashellError, match="cannot be renamed"):
+    with pytest.raises(HashellError, match="cannot rename .* while it is running"):
         draft.put("primitive data ocf:pacemaker:Dummy", "db")
     with pytest.raises(HashellError, match="db would be stopped"):
         draft.delete("db")
@@ -201,7 +201,7 @@ def test_what_protects_against_lost_nodes_does_not_go_silently(path: Path) -> No
     draft.commit(force=True)
     draft.put("property stonith-enabled=false")
     [told] = [one for one in draft.findings() if "fencing" in one.diagnostic.text()]
-    assert "fencing is switched off: a node that is lost can hold" in told.diagnostic.text()
+    assert "fencing is disabled: a lost node can hold" in told.diagnostic.text()
     draft.undo()
     draft.put("primitive power stonith:fence_ipmilan params ip=192.0.2.3 meta target-role=Stopped", "power")
     assert any("the last fencing device that is not stopped" in one.diagnostic.text() for one in draft.findings())

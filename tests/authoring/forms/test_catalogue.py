@@ -1,4 +1,4 @@
-"""What shall the cluster run? People say what it is for, not what its agent is called."""
+"""Add a virtual IP and a web server People say what it is for, not what its agent is called."""
 
 from __future__ import annotations
 

@@ -184,7 +184,7 @@ def test_a_node_rests_or_does_not(name: str) -> None:
 
 
 def test_a_role_does_not_promise_that_the_order_of_its_rights_counts() -> None:
-    assert "deny wins" in new_form(configured(BASE), DESK, "role").about
+    assert "deny overrides" in new_form(configured(BASE), DESK, "role").about
 
 
 def test_inherited_parameters_are_defaults_with_secrets_redacted() -> None:

@@ -140,7 +140,7 @@ def test_more_resources_make_sets(config: Configuration) -> None:
     ("slot", "value", "fault"),
     [
         ("1.resources", "nobody", "cannot be 'nobody'"),
-        ("1.resources", "db-clone", "cannot be tied to itself"),
+        ("1.resources", "db-clone", "cannot depend on itself"),
         ("points", "1oo", "cannot be '1oo'"),
         ("id", "1st", "cannot be '1st'"),
     ],

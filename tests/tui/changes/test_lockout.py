@@ -41,7 +41,7 @@ def test_an_address_is_the_same_however_it_is_written(where: str, parameter: str
     inside = objects.get(where, f'<primitive id="vip">{pairs}</primitive>')
     cib = etree.fromstring(f"<cib><configuration><resources>{inside}</resources></configuration></cib>")
     forecast, source = Forecast(disturbed=("vip",)), LiveSource(NodeSettings())
-    assert "vip keeps" in describe_lockout(forecast, cib, source, connected)
+    assert "vip provides" in describe_lockout(forecast, cib, source, connected)
     assert not describe_lockout(forecast, cib, source, "192.0.2.8")
     assert not describe_lockout(forecast, cib, source, "")
 
@@ -63,7 +63,7 @@ async def test_an_address_that_was_changed_while_nobody_managed_it_is_kept_until
         )
 
     found = await cut("192.0.2.9")
-    assert found is not None and found.words.endswith("192.0.2.9, which vip exchanges for 192.0.2.8")
+    assert found is not None and found.words.endswith("192.0.2.9, which vip replaces with 192.0.2.8")
     values = [
         {pair.get("name"): pair.get("value") for pair in side.iterfind("configuration//nvpair")}
         for side in (found.before, found.after)

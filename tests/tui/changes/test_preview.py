@@ -37,7 +37,7 @@ def test_a_node_that_goes_takes_its_services_along(command: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "says"), [("node fence n1", "vm moves to n2"), ("cluster stop n1", "vm moves to n2 without a stop")]
+    ("command", "says"), [("node fence n1", "vm moves to n2"), ("cluster stop n1", "vm live-migrates to n2")]
 )
 def test_nothing_migrates_from_a_node_that_is_fenced(command: str, says: str) -> None:
     machine = primitive("vm", allow_migrate="true")
@@ -88,7 +88,7 @@ def test_who_stops_the_only_fencing_device_is_told_what_that_means() -> None:
         cib(device, states=state(1, ran("power")) + state(2), config=options(stonith_enabled="true"))
     )
     [said] = forecast(Action("stop", "power"), root)
-    assert said.startswith("nobody can fence n1 n2 any more, as power is stopped")
+    assert said.startswith("no node can fence n1 n2 any more, as power is stopped")
 
 
 def test_a_move_that_a_rule_forbids_is_told_with_the_rule() -> None:
@@ -106,9 +106,9 @@ def test_nobody_promises_from_a_part_without_quorum_that_the_other_part_is_idle(
         forecast(Action("fence", "n2"), root),
         forecast_command("node fence n2", classify_command(["node", "fence", "n2"]), root),
     ):
-        assert said[0] == "n2 may be serving, as there is no quorum here: look there first, or what runs there stops"
+        assert said[0].startswith("n2 may be running resources, as this partition has no quorum: check there first, or")
     [said] = forecast_command("node clearstate n2", classify_command(["node", "clearstate", "n2"]), root)
-    assert "n2 may be serving" in said and "may run twice" in said
-    assert forecast(Action("maintenance", "", "on"), root) == ["no service stops or moves in this half of the cluster"]
+    assert "n2 may be running resources" in said and "may run twice" in said
+    assert forecast(Action("maintenance", "", "on"), root) == ["no service stops or moves in this partition"]
     story = build_node_details(snapshot_of(root), "n2")
     assert story.commands == ["corosync status", "cluster start n2"]

@@ -53,7 +53,7 @@ def test_an_action_is_done_when_the_board_shows_it() -> None:
         ("stop", STUCK, "will not die"),
         ("start", RUNS, ""),
         ("start", BROKEN, "port 80 is in use"),
-        ("cleanup", BROKEN, "it happened again: start of web failed on n1"),
+        ("cleanup", BROKEN, "the failure recurred: start of web failed on n1"),
         ("cleanup", RUNS, ""),
     ],
 )

@@ -102,7 +102,7 @@ async def test_a_question_waits_for_no_plan(monkeypatch: pytest.MonkeyPatch) -> 
     async with stage.open() as (app, pilot):
         app.grid().go_to("db")
         await press(pilot, "T")
-        assert isinstance(app.screen, Confirm) and "working out" in said(app)
+        assert isinstance(app.screen, Confirm) and "predicting" in said(app)
         await press(pilot, "y")
         await until(pilot, lambda: bool(stage.operator.actions))
         await press(pilot, "T")
@@ -130,7 +130,7 @@ async def test_taking_back_a_draft_says_what_comes_back() -> None:
     stage.operator.changes.append(change_between(old, new, "1", NOW, DRAFT_COMMIT_COMMAND))
     async with stage.open() as (app, pilot):
         await press(pilot, "z")
-        assert "Take back: web port=8081?" in said(app) and "Back to: web port=8080." in said(app)
+        assert "Undo: web port=8081?" in said(app) and "Back to: web port=8080." in said(app)
         assert said(app).count("port=8081") == 1
 
 
@@ -141,7 +141,7 @@ async def test_done_is_said_when_it_is_done_and_progress_until_then(monkeypatch:
         tell("stop of db on node2")
         steps.append(header(app))
         if len(steps) > 1:
-            raise failed("db did not stop: its stop on node2 failed", "key z takes the change back")
+            raise failed("db did not stop: its stop on node2 failed", "key z undoes the change")
         return True
 
     monkeypatch.setattr(stage.operator, "carry_out", carry_out)
@@ -192,7 +192,7 @@ async def test_the_fencing_view_answers_why_a_node_was_fenced() -> None:
         await press(pilot, "4", "enter")
         await until(pilot, lambda: isinstance(app.screen, StoryView))
         assert isinstance(app.screen, StoryView) and app.screen.story.title == "Why was node3 fenced?"
-        assert "somebody on node1 asked for it, with stonith_admin" in app.screen.story.text()
+        assert "requested by a user on node1, with stonith_admin" in app.screen.story.text()
 
 
 @pytest.mark.parametrize("command", ["node status-attr node1 set load 3", "history show /etc/shadow", "fmt web.crm"])
@@ -293,10 +293,10 @@ def left_alone(*actions: Action) -> Stage:
 @pytest.mark.parametrize(("row", "column"), [("db", ""), ("(nodes)", "node1"), ("(nodes)", "")])
 async def test_in_maintenance_what_ends_it_is_offered_wherever_one_is(row: str, column: str) -> None:
     async with left_alone(Action("maintenance", "", "on")).open() as (app, pilot):
-        assert "nothing is watched" in text_of(app, "#problems-line")
+        assert "nothing is monitored" in text_of(app, "#problems-line")
         assert app.grid().go_to(row, column)
         await press(pilot, "M")
-        assert "Manage the whole cluster again?" in said(app)
+        assert "End maintenance mode for the whole cluster?" in said(app)
 
 
 async def test_of_a_node_in_maintenance_the_node_is_managed_again() -> None:
@@ -318,8 +318,8 @@ async def test_standby_ends_also_where_a_node_is_in_maintenance_as_well() -> Non
 @pytest.mark.parametrize(
     ("command", "asks", "warns"),
     [
-        ("site ticket grant paris", Confirm, "whether another site still has it"),
-        ("cluster stop --all", TypeName, "for all machines"),
+        ("site ticket grant paris", Confirm, "whether another site still holds it"),
+        ("cluster stop --all", TypeName, "affects all nodes"),
     ],
 )
 async def test_a_typed_command_warns_as_its_key_or_the_shell_does(
@@ -333,6 +333,6 @@ async def test_a_typed_command_warns_as_its_key_or_the_shell_does(
 
 def test_who_ends_maintenance_hears_what_becomes_of_what_was_stopped_by_hand() -> None:
     action = Action("maintenance", "node3", "off")
-    for called, word in ((KEYS, "unless you use r before"), (PROMPT_COMMANDS, "unless you use refresh before")):
+    for called, word in ((KEYS, "unless you use r first"), (PROMPT_COMMANDS, "unless you use refresh first")):
         question, effect = prompt_for(action, called)
-        assert question == "Manage node3 again?" and "counts as failed" in effect and word in effect
+        assert question == "End maintenance mode for node3?" and "count as failed" in effect and word in effect

@@ -41,7 +41,7 @@ async def test_without_nodes_nothing_is_said_to_be_safe() -> None:
     page = FencingPage(configured("").root)
     async with alone(page, (100, 20)):
         said = str(page.query_one("#fencing-said").render())
-    assert "No node is known yet" in said and "stonith-enabled=false" in said
+    assert "No nodes are configured" in said and "stonith-enabled=false" in said
 
 
 async def test_a_test_only_asks_and_says_what_came_of_it() -> None:
@@ -73,14 +73,14 @@ async def test_a_device_is_wanted_for_the_node_under_the_cursor() -> None:
 async def test_devices_do_not_hide_that_fencing_is_off() -> None:
     page = FencingPage(configured(f"{TEXT}property stonith-enabled=false\n").root)
     async with alone(page, (100, 20)):
-        assert "Fencing is switched off" in str(page.query_one("#fencing-said").render())
+        assert "Fencing is disabled" in str(page.query_one("#fencing-said").render())
 
 
 async def test_a_stopped_device_is_to_be_started_and_fencing_is_not_to_be_switched_off() -> None:
     text = "node 1: node1\nprimitive power stonith:fence_ipmilan params pcmk_host_list=node1 meta target-role=Stopped\n"
     page = FencingPage(configured(text).root)
     async with alone(page, (100, 20)):
-        assert rows(page)[0][:3] == ["node1", "power", "STOPPED: it fences nobody"]
+        assert rows(page)[0][:3] == ["node1", "power", "STOPPED: cannot fence"]
         said = str(page.query_one("#fencing-said").render())
     assert "Stopped: power" in said and "stonith-enabled" not in said
 
@@ -93,9 +93,9 @@ async def test_a_stopped_device_stands_among_the_others_of_its_node() -> None:
     async with alone(page, (100, 20)):
         assert [row[:4] for row in rows(page)] == [
             ["node1", "left", "fence_apc", "level 1"],
-            ["", "right", "STOPPED: it fences nobody", "level 1"],
+            ["", "right", "STOPPED: cannot fence", "level 1"],
             ["node2", "left", "fence_apc", ""],
-            ["", "right", "STOPPED: it fences nobody", "then"],
+            ["", "right", "STOPPED: cannot fence", "then"],
         ]
         assert "Nothing fences node1:" in str(page.query_one("#fencing-said").render())
 

@@ -170,7 +170,7 @@ async def test_an_id_that_exists_is_told_as_one_types() -> None:
         assert changed.statement is None and "there is a vip already" in explained.text
         await press(pilot, "2")
         explained = app.last(Editor.Explained)
-        assert isinstance(explained, Editor.Explained) and explained.text.startswith("what the cluster calls it")
+        assert isinstance(explained, Editor.Explained) and explained.text.startswith("the object's name")
 
 
 async def test_a_text_without_room_ends_with_dots() -> None:
@@ -198,7 +198,7 @@ async def test_what_is_folded_away_opens_by_key_and_mouse() -> None:
         await drawn(pilot)
         await press(pilot, "enter", *["backspace"] * 3, *"30s")
         assert app.field == "op monitor.interval" and app.view.values[app.field] == "30s"
-        assert "nobody notices a failure" in str(app.query_one("#form-text", Static).render())
+        assert "failures are not detected" in str(app.query_one("#form-text", Static).render())
         await pilot.click(next(iter(app.query(Fold))))
         await until(pilot, lambda: not any(fold.section.title == "more" for fold in app.query(Fold)))
         await press(pilot, "escape")

@@ -19,10 +19,10 @@ def test_no_command_of_the_shell_is_advised() -> None:
     config = configured(FAULTY)
     advised = {with_editor_keys(found.remedy()) for found in check(config, config.objects())}
     assert {
-        "key F tells how to define one, and how to go on without",
+        "key F explains how to define one or disable fencing",
         "key Enter on mail adds one",
         "key g keeps them together",
-        "key a shows the agents; ^S y takes it without a check",
+        "key a shows the agents; ^S y overrides this check",
     } <= advised
     assert not [text for text in advised if "`" in text]
-    assert with_editor_keys(NotCommitted().remedy(), reviewed=True) == "correct the configuration; y takes it as it is"
+    assert with_editor_keys(NotCommitted().remedy(), reviewed=True) == "correct the configuration; y commits it anyway"

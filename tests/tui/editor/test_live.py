@@ -55,7 +55,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             await until(pilot, lambda: "one" in rows(app))
 
             await draw("primitive two ocf:pacemaker:Dummy fail_start_on=node1 op monitor interval=10s")
-            await until(pilot, lambda: "It is committed, and now" in said(app.screen, "review-state"))
+            await until(pilot, lambda: "Committed, with new problems" in said(app.screen, "review-state"))
             assert "two" in said(app.screen, "review-state")
             await press(pilot, "escape")
 
@@ -63,7 +63,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             monkeypatch.setattr(commit_confirm, "KEEP_SECONDS", 6.0)
             before = CibVersion.of(app.view.live.cib).epoch
             await draw("primitive three ocf:pacemaker:Dummy op monitor interval=10s")
-            await until(pilot, lambda: "it was taken back" in said(app.screen, "review-state"))
+            await until(pilot, lambda: "it was rolled back" in said(app.screen, "review-state"))
             await until(
                 pilot,
                 lambda: (
@@ -88,7 +88,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 
             monkeypatch.setattr(review, "fenced_local_node", lambda *_: "node1")
             await draw("primitive four ocf:pacemaker:Dummy op monitor interval=10s")
-            await until(pilot, lambda: "Have node1 fenced, through which you work?" in shown(app))
+            await until(pilot, lambda: "Fence node1, the node you are working through?" in shown(app))
             await press(pilot, "escape")
         await operator.run("-w resource stop one")
 

@@ -45,7 +45,7 @@ async def test_what_both_have_changed_is_decided_there(tmp_path: Path, key: str,
         text = "primitive db ocf:pacemaker:Dummy op monitor interval=33s timeout=20s"
         await screen.change(lambda draft: draft.put(text, "db"))
         becomes(path, 'id="db-m" name="monitor" interval="10s"', 'id="db-m" name="monitor" interval="22s"')
-        await until(pilot, lambda: "somebody else has changed db, too" in said(screen, "studio-header"))
+        await until(pilot, lambda: "another user has also changed db" in said(screen, "studio-header"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: isinstance(app.screen, OverlapBox))
         assert "interval=22s" in shown(app) and "interval=33s" in shown(app)
@@ -90,7 +90,7 @@ async def test_a_lost_node_is_no_end_of_a_commit(tmp_path: Path, monkeypatch: py
         await press(pilot, "ctrl+s", "y")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: "does not answer: going on" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "does not answer: trying the next" in said(app.screen, "review-state"))
         await until(pilot, lambda: isinstance(app.screen, Studio))
         assert len(tries) == 2 and etree.parse(path).find(".//primitive[@id='db']") is None
 
@@ -113,7 +113,7 @@ async def test_when_no_node_answers_the_draft_stays(
             app.view.watched = replace(app.view.watched, source=None)
         await press(pilot, "y")
         await until(pilot, lambda: "The draft stays" in said(app.screen, "review-state"))
-        assert ("by ssh one can only look" in said(app.screen, "review-state")) is by_ssh
+        assert ("over ssh is read-only" in said(app.screen, "review-state")) is by_ssh
         assert "--embedded" not in shown(app) and screen.desk.picture.changed
 
 
@@ -167,9 +167,9 @@ async def test_a_committed_draft_is_not_offered_again_and_what_came_of_it_stays_
         assert said(app.screen, "review-title").startswith("Saved") and "y Save " not in said(app.screen, "review-keys")
         wrong.clear()
         app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
-        await until(pilot, lambda: "It is done." in said(app.screen, "review-state"))
+        await until(pilot, lambda: "The change is applied." in said(app.screen, "review-state"))
         await press(pilot, "escape", "ctrl+z")
-        await until(pilot, lambda: any("on the board: Esc z" in n.message for n in app._notifications))
+        await until(pilot, lambda: any("press Esc z" in n.message for n in app._notifications))
 
 
 async def test_a_cluster_that_is_too_busy_to_answer_is_asked_until_it_is_at_rest(
@@ -223,7 +223,7 @@ async def test_a_draft_that_was_left_is_there_again(tmp_path: Path) -> None:
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
         await until(pilot, lambda: "db -" in shown(app))
-        assert any("Your draft of the last time" in n.message for n in app._notifications)
+        assert any("Your draft from the last session" in n.message for n in app._notifications)
         await press(pilot, "ctrl+z")
         await until(pilot, lambda: not screen.desk.picture.changed)
 
@@ -298,11 +298,11 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
         asked._count_down()
         at_rest.set()
         await until(pilot, lambda: not asked._busy)
-        assert app.screen is asked and "it was taken back" in said(asked, "review-state")
+        assert app.screen is asked and "it was rolled back" in said(asked, "review-state")
         path = tmp_path / "cib.xml"
         path.write_text(pretty(cluster(www_failed=True)).replace('epoch="7"', 'epoch="20"'))
         await until(pilot, lambda: "www failed on node1" in said(asked, "review-state"))
-        assert "it was taken back" in said(asked, "review-state") and "z there" not in said(asked, "review-state")
+        assert "it was rolled back" in said(asked, "review-state") and "z there" not in said(asked, "review-state")
 
 
 async def test_nothing_is_committed_before_it_is_seen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -325,7 +325,7 @@ async def test_nothing_is_committed_before_it_is_seen(tmp_path: Path, monkeypatc
         for key in ("w", "y"):
             app.screen.query_one("#review-state", Static).update("")
             await press(pilot, key)
-            await until(pilot, lambda: "first see what would happen" in said(app.screen, "review-state"))
+            await until(pilot, lambda: "wait for the preview" in said(app.screen, "review-state"))
         ready.set()
         await until(pilot, lambda: "y Save" in said(app.screen, "review-keys"))
 
@@ -353,10 +353,10 @@ async def test_the_plan_that_is_committed_is_the_one_on_the_screen(
         becomes(path, 'id="web-with-disk"', 'id="web-near-disk"')
         await until(pilot, lambda: bool(screen.desk.picture.text("web-near-disk")))
         await press(pilot, "y")
-        await until(pilot, lambda: "first see what would happen" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "wait for the preview" in said(app.screen, "review-state"))
         assert '"mine"' not in path.read_text()
         ready.set()
-        await until(pilot, lambda: "Somebody else has changed" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "Another user has changed" in said(app.screen, "review-state"))
         await press(pilot, "y")
         await until(pilot, lambda: isinstance(app.screen, Studio))
         assert '"mine"' in path.read_text() and "web-near-disk" in path.read_text()
@@ -376,7 +376,7 @@ async def test_what_no_cluster_takes_is_not_offered(tmp_path: Path) -> None:
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "friend: with-rsc names db" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: "No cluster takes this" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "Invalid configuration" in said(app.screen, "review-state"))
         assert isinstance(app.screen, Review) and "key d on friend" in said(app.screen, "review-state")
 
 
@@ -388,7 +388,7 @@ async def test_a_node_that_joins_later_may_be_named_by_who_insists(tmp_path: Pat
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "✗ later: referenced node node7 does not exist" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: "although it is wrong" in shown(app))
+        await until(pilot, lambda: "despite errors" in shown(app))
         await press(pilot, "y")
         await until(pilot, lambda: isinstance(app.screen, Studio))
         assert 'node="node7"' in path.read_text()
@@ -410,7 +410,7 @@ async def test_whoever_is_to_keep_a_change_hears_of_what_fails_after_it_was_done
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: "It is done." in said(app.screen, "review-state"))
+        await until(pilot, lambda: "The change is applied." in said(app.screen, "review-state"))
         wrong.append("www does not run")
         app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
         await until(pilot, lambda: "www does not run" in said(app.screen, "review-state"))

@@ -159,8 +159,8 @@ async def test_it_is_seen_on_the_page_of_fencing_too(tmp_path: Path) -> None:
     async with monitor(path) as (app, pilot):
         await studio(app, pilot)
         await press(pilot, "F")
-        await until(pilot, lambda: "What fences each node" in shown(app))
-        assert "Fencing is switched off" in shown(app)
+        await until(pilot, lambda: "Fence devices by node" in shown(app))
+        assert "Fencing is disabled" in shown(app)
         on = path.read_text().replace('"stonith-enabled" value="false"', '"stonith-enabled" value="true"')
         path.write_text(on.replace('epoch="7"', 'epoch="8"'))
         await until(pilot, lambda: "Nothing fences node1" in shown(app))
@@ -219,7 +219,7 @@ async def test_the_whole_draft_is_thrown_away_after_a_question(tmp_path: Path) -
         await press(pilot, "ctrl+z")
         for answer in ("n", "y"):
             await press(pilot, "X")
-            await until(pilot, lambda: "3 changed objects are again as in the cluster" in shown(app))
+            await until(pilot, lambda: "3 changed objects are reverted" in shown(app))
             assert screen.desk.picture.changed
             await press(pilot, answer)
         await until(pilot, lambda: not screen.desk.picture.changed)
@@ -311,9 +311,9 @@ async def test_what_others_change_while_a_form_is_open_is_not_taken_back(key: st
         values = '<instance_attributes id="ip-instance_attributes"><nvpair id="v" name="ip" value="192.0.2.11"/>'
         theirs = path.read_text().replace('type="IPaddr2">', f'type="IPaddr2">{values}</instance_attributes>')
         path.write_text(theirs.replace('epoch="7"', 'epoch="8"'))
-        await until(pilot, lambda: "somebody else has changed ip" in said(screen, "studio-header"))
+        await until(pilot, lambda: "another user has also changed ip" in said(screen, "studio-header"))
         await press(pilot, "down", *["backspace"] * 20, *"192.0.2.77", "enter")
-        await until(pilot, lambda: "- is how it is now" in shown(app) and "192.0.2.11" in shown(app))
+        await until(pilot, lambda: "- is their version" in shown(app) and "192.0.2.11" in shown(app))
         await press(pilot, key)
         await until(pilot, lambda: screen.editor is None)
         assert ("ip ~" in shown(app)) is (key == "m")

@@ -86,7 +86,7 @@ async def test_of_nodes_there_is_one_in_a_rule(config: Configuration) -> None:
         await press(pilot, *"never", "enter")
         assert view.slot == "where" and "Several" not in view.keys
         await press(pilot, "space")
-        assert "Each rule has one node" in str(view.query_one("#rule-fault", Static).render())
+        assert "A rule names one node" in str(view.query_one("#rule-fault", Static).render())
 
 
 async def test_a_number_is_taken_as_it_is_typed(config: Configuration) -> None:
@@ -174,5 +174,5 @@ async def test_what_is_marked_is_taken_on_the_way_and_rubbed_out_one_by_one(conf
 async def test_the_usual_kinds_of_rules_have_a_line_each_in_a_small_terminal(config: Configuration) -> None:
     async with alone(RuleView(new_rule(config, "web"))) as (app, _):
         kinds = [str(option.prompt) for option in app.query_one(OptionList).options][:6]
-        assert kinds[0] == "runs with: on the same node as something else"
+        assert kinds[0] == "runs with: on the same node as another resource"
         assert max(map(len, kinds)) <= 46, "what is left of 80 columns beside the tree"

@@ -49,8 +49,8 @@ def now(root: etree._Element, name: str, keyword: str = "primitive") -> list[str
 def test_what_a_lost_node_had_is_not_said_to_run() -> None:
     states = state(1, ran("ip"), ran("www"), online=False) + state(2)
     lost = etree.fromstring(cib(GROUP, states=states, config=options(stonith_enabled="true")))
-    assert now(lost, "ip") == now(lost, "web") == ["lost on n1; nobody knows whether that still runs"]
-    assert now(lost, "n1", "node")[1:] == ["had ip, www; nobody knows whether that still runs"]
+    assert now(lost, "ip") == now(lost, "web") == ["lost on n1; current state unknown"]
+    assert now(lost, "n1", "node")[1:] == ["had ip, www; current state unknown"]
 
 
 def test_nor_is_what_has_failed_what_nobody_watches_or_a_half_of_a_group() -> None:
@@ -65,7 +65,7 @@ def test_a_part_without_quorum_speaks_for_itself_only() -> None:
     root = cluster(lost=2)
     root.set("have-quorum", "0")
     told = object_status_lines(Entry(SERVICES, "db", "primitive", "db", ""), configured(""), build_board(root))
-    assert told[1:3] == ["As seen here; the others may have quorum", "  does not run"]
+    assert told[1:3] == ["In this partition; another may have quorum", "  does not run"]
 
 
 def test_a_node_is_not_said_to_run_what_has_failed_or_what_nobody_watches() -> None:
@@ -106,7 +106,7 @@ async def test_what_is_urgent_stands_above_every_view(tmp_path: Path) -> None:
 def test_the_review_names_what_is_left_alone() -> None:
     resting = Cib(cluster())
     set_meta(resting, "web", "maintenance", "true")
-    assert deferred_effects_warning(resting.root).startswith("The cluster leaves web alone.")
+    assert deferred_effects_warning(resting.root).startswith("The cluster is not managing web.")
     assert not deferred_effects_warning(with_options(cluster(), maintenance_mode="false"))
 
 
@@ -127,5 +127,5 @@ async def test_an_editor_that_fails_is_told_and_not_logged_as_done(
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         monkeypatch.setattr(app, "suspend", contextlib.nullcontext)
         app.ask_and_run("configure edit db")
-        await until(pilot, lambda: any("editing has failed" in one.message for one in app._notifications))
+        await until(pilot, lambda: any("editing failed" in one.message for one in app._notifications))
         assert "which failed" in app.view.script()[-1]

@@ -33,29 +33,29 @@ async def play(folder: Path, address: str = "127.0.0.100") -> list[Frame]:
             await until(pilot, lambda: "3/3 online" in shown(app) and "Started" in rows(app).get("fencing", []))
             camera = Camera(app, pilot)
             await _build(app, camera, address)
-            camera.title = "node1 loses its power"
+            camera.title = "node1 loses power"
             await cluster.kill_node("node1")
             await _lose(app, camera)
     return camera.frames
 
 
 async def _build(app: Monitor, camera: Camera, address: str) -> None:
-    camera.title = "Three nodes, and nothing on them yet"
+    camera.title = "An empty three-node cluster"
     await camera.take(2.5)
-    camera.title = "What shall the cluster run?"
+    camera.title = "Add a virtual IP and a web server"
     await _add(app, camera, "floating address", id="web-ip", ip=address)
     await _add(app, camera, "webserver", id="web-server")
     await _add(app, camera, "group", id="web", members="web-ip web-server")
-    camera.title = "A rule is a sentence"
+    camera.title = "Add a location constraint"
     await _rule(app, camera)
-    camera.title = "What would happen, before it happens"
+    camera.title = "Preview the effects, then commit"
     await camera.press("ctrl+s")
     await camera.see(lambda: isinstance(app.screen, Review) and "starts 2" in shown(app), 4.0)
     await until(camera.pilot, lambda: not app.is_dealing)  # what is typed ahead answers nothing
     await camera.press("y")
     await until(camera.pilot, lambda: isinstance(app.screen, Studio))
     await press(camera.pilot, "escape")
-    camera.title = "The cluster runs it"
+    camera.title = "The website is running"
     await camera.see(lambda: "run" in rows(app).get("web", ["", ""])[1], 2.5)
 
 

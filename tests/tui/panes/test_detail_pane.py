@@ -45,10 +45,12 @@ def test_below_a_fencing_stands_why_it_was_done() -> None:
     shot = snapshot_of(cluster(), FENCING, when=NOW)
     (row,) = fencing_rows(shot.board)
     told = DetailRequest(shot, row, tab="fencing").answer()
-    assert told[2] == "Why was node3 fenced?" and "  somebody on node1 asked for it, with stonith_admin" in told
+    assert told[2] == "Why was node3 fenced?" and "  requested by a user on node1, with stonith_admin" in told
 
 
-@pytest.mark.parametrize(("client", "reason"), [("crmd.7", "the cluster decided it"), ("tool", "somebody asked")])
+@pytest.mark.parametrize(
+    ("client", "reason"), [("crmd.7", "scheduled by the cluster"), ("tool", "requested by a client")]
+)
 def test_no_fencing_stands_without_a_reason(client: str, reason: str) -> None:
     (row,) = fencing_rows(snapshot_of(cluster(), (replace(FENCING[0], client=client),), when=NOW).board)
     assert row.cells[-1][0].startswith(reason)

@@ -95,7 +95,7 @@ async def test_who_listens_is_told_by_which_node_the_cluster_is_looked_at(monkey
     stage.cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
     stage.watched = replace(stage.watched, others=lambda members: [other.watched])
     async with plain(stage) as (_, ear):
-        await ear.until("lab is from now on looked at by node2, as node1 has no quorum.")
+        await ear.until("lab is now monitored through node2, as node1 has no quorum.")
 
 
 def test_a_problem_that_goes_on_is_neither_new_nor_solved_and_a_notice_is_told_once() -> None:
@@ -185,7 +185,7 @@ async def test_who_waits_for_a_change_is_answered_and_may_change_more(monkeypatc
         monitor.lines.put_nowait("status")
         await ear.until("resources run")
         monitor.lines.put_nowait(None)
-        await ear.until("node fence node2 is still under way: the monitor ends after it.")
+        await ear.until("node fence node2 is still in progress: the monitor exits when it completes.")
         finished.set()
         await ear.until("Done.")
     assert stage.operator.actions == [Action("stop", "db"), Action("fence", "node2")]
@@ -220,7 +220,7 @@ async def test_who_may_have_locked_himself_out_can_look_before_he_says_that_he_i
         monitor.lines.put_nowait("stop db")
         await ear.until("Type yes or no.")
         monitor.lines.put_nowait("yes")
-        await ear.until("Type keep if you are still there")
+        await ear.until("Type keep to confirm")
         monitor.lines.put_nowait("nodes")
         await ear.until("Node node1")
         assert not way.kept
@@ -247,7 +247,7 @@ async def test_who_may_only_look_asks_the_shell_for_what_it_tells() -> None:
             await ear.until("read-only")
         monitor.lines.put_nowait("configure show")
         monitor.lines.put_nowait("help")
-        await ear.until("Commands of the shell can be typed")
+        await ear.until("You can also type hashell commands")
     assert stage.operator.commands == ["configure show"]
 
 
@@ -272,7 +272,7 @@ async def test_of_several_clusters_each_line_says_which() -> None:
     second.cib.find("configuration/crm_config/cluster_property_set/nvpair[@name='cluster-name']").set("value", "other")
     async with plain(first, second) as (monitor, ear):
         monitor.lines.put_nowait("cluster other")
-        await ear.until("Cluster other, looked at")
+        await ear.until("Cluster other, monitored through")
         second.becomes(cluster(db_failed=True))
         await ear.until("lab: New problem")
 
@@ -320,5 +320,5 @@ async def test_the_log_as_a_script_takes_back_nothing_else(tmp_path: Path, monke
             monitor.lines.put_nowait("yes")
             await ear.until("Done.")
         monitor.lines.put_nowait("log")
-        assert "taken back" in await ear.until("# hashell resource stop db")
+        assert "rolled back" in await ear.until("# hashell resource stop db")
         await ear.until("# hashell configure rollback")

@@ -65,7 +65,7 @@ async def test_who_moves_his_address_is_told_to_come_back_by_it(monkeypatch: pyt
     async with stage.open() as (app, pilot):
         app.grid().go_to("ip")
         await press(pilot, "m", *"node2", "enter")
-        await until(pilot, lambda: "which ip keeps: come back by it" in said(app))
+        await until(pilot, lambda: "which ip provides: you will have to reconnect" in said(app))
         await press(pilot, "y")
         await until(pilot, lambda: bool(stage.operator.actions))
         assert not guard.armed and not isinstance(app.screen, StillThere)
@@ -82,7 +82,7 @@ async def test_who_is_too_late_is_not_told_that_it_is_kept(monkeypatch: pytest.M
         await until(pilot, lambda: TOO_LATE in told(app))
         assert "kept" not in told(app) and isinstance(app.screen, StillThere)
         guard.over = True
-        await until(pilot, lambda: "it was taken back" in said(app))
+        await until(pilot, lambda: "it was rolled back" in said(app))
         await press(pilot, "escape")
         assert not isinstance(app.screen, StillThere)
 
@@ -108,7 +108,7 @@ async def test_a_change_is_kept_once_it_has_done_its_work(monkeypatch: pytest.Mo
         await until(pilot, lambda: guard.kept)
 
 
-@pytest.mark.parametrize(("stays", "says"), [(True, "and stays"), (False, "is taken back")])
+@pytest.mark.parametrize(("stays", "says"), [(True, "and stays"), (False, "is rolled back")])
 async def test_the_question_from_another_node_ends_with_the_decision(
     monkeypatch: pytest.MonkeyPatch, stays: bool, says: str
 ) -> None:

@@ -99,7 +99,7 @@ async def test_a_cluster_with_pacemaker_s_tools_is_followed(tools: Path, tmp_pat
             "echo 'cibadmin: Connection to the CIB manager failed' >&2; exit 102",
             "Connection to the CIB manager failed",
         ),
-        ("", "echo Welcome", "no look at a cluster: Welcome"),
+        ("", "echo Welcome", "not a valid cluster status: Welcome"),
     ],
 )
 async def test_what_hinders_is_said(tools: Path, ssh: str, cibadmin: str, reason: str) -> None:
@@ -119,7 +119,7 @@ async def test_without_ssh_that_is_said(tools: Path) -> None:
 
 @pytest.mark.parametrize("word", ["ssh:", "ssh:-oProxyCommand=x"])
 def test_what_is_no_host_is_refused(word: str) -> None:
-    with pytest.raises(HashellError, match="a host is missing"):
+    with pytest.raises(HashellError, match="missing host"):
         parse_target(word)
 
 

@@ -46,4 +46,4 @@ async def test_an_object_is_shown_with_its_rules_and_how_it_is(tmp_path: Path) -
         screen.outline.go_to("node1")
         await until(pilot, lambda: "runs here: ip, www, disk" in said(screen, "studio-text"))
         screen.outline.go_to("(Fencing)")
-        await until(pilot, lambda: "Fencing is switched off" in said(screen, "studio-text"))
+        await until(pilot, lambda: "Fencing is disabled" in said(screen, "studio-text"))

@@ -12,6 +12,7 @@ from textual.app import SuspendNotSupported
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
 from hashell.client.login import describe_user
+from hashell.client.progress import POLL_SECONDS
 from hashell.client.source import LiveSource
 from hashell.client.undo.change import Change
 from hashell.model.command_traits import CommandTraits
@@ -23,7 +24,7 @@ from hashell.tui.changes import allowlist
 from hashell.tui.changes.action import Action, check_possible, shell_command_for
 from hashell.tui.changes.executor import ChangeExecutor
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
-from hashell.tui.changes.progress import POLL_SECONDS, ProgressCallback
+from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.changes.shell_command import classify_command, invocation, split_command
 from hashell.tui.cluster_view import ClusterView

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
-from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.progress import DEFAULT_SECONDS, follow_transition
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.status.board.build import build_board
@@ -23,10 +22,6 @@ if TYPE_CHECKING:
 
     from hashell.client.cluster import Cluster
 
-# Timeout and polling interval for an action, in seconds.
-ACTION_TIMEOUT = 300.0
-POLL_SECONDS = 0.5
-
 ProgressCallback = Callable[[str], None]  # receives the cluster's current activity, or "" if none is known
 
 
@@ -34,21 +29,7 @@ async def wait_until_idle(
     cluster: Cluster, tell: ProgressCallback, done: Callable[[_Element], bool] = lambda cib: False
 ) -> bool:
     """Wait until the cluster is idle or `done(cib)` is true. Return False on timeout."""
-    idle = asyncio.ensure_future(cluster.wait_idle(ACTION_TIMEOUT))
-    try:
-        pause = POLL_SECONDS
-        while not idle.done():
-            await asyncio.wait({idle}, timeout=pause)
-            cib = await cluster.cib()
-            tell(describe_pending_operations(cib))
-            began = time.process_time()
-            if await asyncio.to_thread(done, cib):
-                return True
-            pause = max(POLL_SECONDS, 2 * (time.process_time() - began))
-        return idle.result()
-    finally:
-        idle.cancel()
-        await asyncio.gather(idle, return_exceptions=True)
+    return await follow_transition(cluster, on_operations=tell, until=done)
 
 
 async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallback) -> None:
@@ -62,7 +43,7 @@ async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallba
 
     if not await wait_until_idle(cluster, tell, is_over):
         raise failed(
-            f"{action} did not complete within {ACTION_TIMEOUT:.0f} s",
+            f"{action} did not complete within {DEFAULT_SECONDS:.0f} s",
             "the cluster is still working on it",
             reason="timed-out",
         )

@@ -14,13 +14,13 @@ from lxml import etree
 
 from hashell.authoring.draft.command_log import redact_command
 from hashell.client.diagnostics import Refused
+from hashell.client.progress import DEFAULT_SECONDS
 from hashell.client.source import FileSource, Source
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import has_secret_argument, redact_configuration
 from hashell.model.text.xml_format import parse
 from hashell.stack.interpreter import python_command
-from hashell.tui.changes.progress import ACTION_TIMEOUT
 
 # Seconds that an interrupted command gets to clean up.
 _CLEANUP_SECONDS = 10.0
@@ -82,7 +82,7 @@ async def _run_and_capture(words: list[str], environment: dict[str, str], comman
         stderr=asyncio.subprocess.STDOUT,
     )
     try:
-        output, _ = await asyncio.wait_for(process.communicate(), ACTION_TIMEOUT + 30)
+        output, _ = await asyncio.wait_for(process.communicate(), DEFAULT_SECONDS + 30)
     except BaseException as error:
         process.terminate()  # allow cleanup: an interrupted restart re-enables the resources it stopped
         with contextlib.suppress(TimeoutError):
@@ -92,7 +92,7 @@ async def _run_and_capture(words: list[str], environment: dict[str, str], comman
             await process.wait()
         if isinstance(error, TimeoutError):
             raise HashellError(
-                Refused(what=redact_command(command), reason=f"timed out after {ACTION_TIMEOUT:.0f} s")
+                Refused(what=redact_command(command), reason=f"timed out after {DEFAULT_SECONDS:.0f} s")
             ) from None
         raise
     text = output.decode("utf-8", "replace").strip()

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.connect import open_cluster
-from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.progress import follow_transition
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.tui.keys import key_for
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
 _KEYS = "(These keys work on the board: Esc Esc returns there.{})"
 _UNDO = " z there rolls the change back."
-# Timeout and polling interval for applying a change, in seconds.
-_SECONDS, _LOOK_SECONDS = 600.0, 0.5
+# Timeout for applying a change.
+_SECONDS = 600.0
 
 
 async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str], None]) -> list[str]:
@@ -32,13 +32,8 @@ async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str]
     try:
         if not cluster.live:
             return []
-        idle = asyncio.ensure_future(cluster.wait_idle(_SECONDS))
-        try:
-            while not (await asyncio.wait({idle}, timeout=_LOOK_SECONDS))[0]:
-                tell(describe_pending_operations(await cluster.cib()))
-        finally:
-            idle.cancel()
-        late = [] if await idle else [f"the cluster is still busy after {_SECONDS:.0f} s"]
+        is_idle = await follow_transition(cluster, _SECONDS, on_operations=tell)
+        late = [] if is_idle else [f"the cluster is still busy after {_SECONDS:.0f} s"]
         return late + await asyncio.to_thread(new_problems, before, await cluster.newest())
     finally:
         await cluster.close()

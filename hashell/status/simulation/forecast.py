@@ -7,21 +7,24 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Collection, Sequence
-from dataclasses import asdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
 
 from lxml import etree
 
-from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
+from hashell.stack.pengine.changes import ResourceChange
 from hashell.status.live.frames import decode_ring
 from hashell.status.ring.view import RingView
 from hashell.status.simulation.cleared_failures import schedule_after_cleanup
-from hashell.status.simulation.plans import BLOCKED, plan_from, reclassify_failovers, summary_of
+from hashell.status.simulation.plans import BLOCKED, Plan, Step, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.simulation.sequence import sort_by_start_order
+from hashell.status.simulation.summary import NodeAction
 from hashell.status.simulation.survive import Survival, rank
 from hashell.status.simulation.survivetext import table_lines
 from hashell.status.times import host_now
@@ -30,68 +33,93 @@ from hashell.status.times import host_now
 _BEGINNING = ("starts", "moves", "restarts")
 # The usable width, in cells, on an 80-column terminal.
 _WIDTH = 74
+_NO_ACTIONS = Plan((), ())
 
 
 @dataclass(frozen=True)
 class Forecast:
-    """The predicted actions for a configuration. If the prediction failed, `problem` gives the reason."""
+    """A view of a plan that separates the effects of a change from actions that happen anyway or cannot succeed."""
 
-    summary: str = ""
-    steps: tuple[str, ...] = ()  # fencing first, then disruptive actions, then starts
-    counted: tuple[str, ...] = ()  # the summary category of each step
-    about: tuple[str, ...] = ()  #: for each step, the node or resource
-    disturbed: tuple[str, ...] = ()  # the resources that stop, move, restart or are demoted
-    stopped: tuple[str, ...] = ()  # the resources that stay stopped
-    fenced: tuple[str, ...] = ()
+    plan: Plan = _NO_ACTIONS
+    baseline: Plan = _NO_ACTIONS  # the plan without the change
+    unstartable: frozenset[str] = frozenset()  # resources that cannot start, regardless of the plan
     imagined: tuple[str, ...] = ()  # nodes assumed to be online because they have no state
-    problem: str = ""
-    anyway: tuple[str, ...] = ()  #: steps that the cluster takes without the change as well
-    vain: tuple[str, ...] = ()  # resources that cannot start, regardless of the plan
-    waiting: tuple[str, ...] = ()  # resources whose actions are blocked with or without the change
+    problem: str = ""  # why the prediction failed, if it did
 
-    def beside(self, before: Forecast) -> Forecast:
+    def relative_to(self, before: Forecast) -> Forecast:
         """Return a copy that separates out the steps also present in `before`, the forecast without the change."""
-        own = [number for number, step in enumerate(self.steps) if step not in before.steps]
-        if len(own) == len(self.steps):
-            return self
-        touched = {self.about[number] for number in own}
-        others = [number for number in range(len(self.steps)) if number not in own]
-        blocked = [number for number in others if self.counted[number] == BLOCKED]
-        return replace(
-            self._with(own),
-            disturbed=tuple(name for name in self.disturbed if name in touched),
-            stopped=tuple(name for name in self.stopped if name in touched),
-            anyway=tuple(self.steps[number] for number in others if number not in blocked),
-            waiting=tuple(dict.fromkeys(self.about[number] for number in blocked)),
-        )
+        return replace(self, baseline=before.plan)
 
     def without(self, absent: Collection[str]) -> Forecast:
         """Return a copy in which the resources `absent` cannot start, so that their moves and restarts become stops."""
-        vain = [n for n, word in enumerate(self.counted) if word in _BEGINNING and self.about[n] in absent]
-        if not vain:
-            return self
-        ending = [n for n in vain if self.counted[n] != "starts"]
-        steps, counted = list(self.steps), list(self.counted)
-        for n in ending:
-            steps[n], counted[n] = f"stop     {self.about[n]}", "stops"
-        changed = replace(self, steps=tuple(steps), counted=tuple(counted))
-        return replace(
-            changed._with([n for n in range(len(steps)) if n not in vain or n in ending]),
-            vain=tuple(dict.fromkeys(self.about[n] for n in vain)),
-            stopped=tuple(dict.fromkeys((*self.stopped, *(self.about[n] for n in ending)))),
-        )
+        return replace(self, unstartable=self.unstartable.union(absent)) if absent else self
 
-    def _with(self, kept: Sequence[int]) -> Forecast:
-        """Return a copy with only the steps at the indexes `kept`."""
-        steps, counted, about = (tuple(each[n] for n in kept) for each in (self.steps, self.counted, self.about))
-        return replace(self, summary=summary_of(counted), steps=steps, counted=counted, about=about)
+    @cached_property
+    def _unrelated(self) -> list[Step]:
+        known = {step.text for step in self.baseline.steps()}
+        return [step for step in self.plan.steps() if step.text in known]
+
+    @cached_property
+    def _caused(self) -> list[Step]:
+        unrelated = set(self._unrelated)
+        return [step for step in self.plan.steps() if step not in unrelated]
+
+    @cached_property
+    def _effective(self) -> list[Step]:
+        return [
+            Step(f"stop     {step.about}", "stops", step.about) if self._fails(step) else step
+            for step in self._caused
+            if not (self._fails(step) and step.counted == "starts")
+        ]
+
+    def _fails(self, step: Step) -> bool:
+        return step.counted in _BEGINNING and step.about in self.unstartable
+
+    def _select_affected(self, names: Iterable[str]) -> tuple[str, ...]:
+        affected = {step.about for step in self._caused}
+        return tuple(name for name in dict.fromkeys(names) if name in affected)
+
+    @property
+    def summary(self) -> str:
+        return summary_of(step.counted for step in self._effective)
+
+    @property
+    def steps(self) -> tuple[str, ...]:
+        """The steps that the change causes: fencing first, then disruptive actions, then starts."""
+        return tuple(step.text for step in self._effective)
+
+    @property
+    def disturbed(self) -> tuple[str, ...]:
+        """The resources that the change stops, moves, restarts or demotes."""
+        return self._select_affected(self.plan.disturbed)
+
+    @property
+    def stopped(self) -> tuple[str, ...]:
+        """The resources that the change leaves stopped."""
+        stops = [step.about for step in self._effective if step.counted == "stops"]
+        return self._select_affected((*self.plan.stopped, *stops))
+
+    @property
+    def failed_starts(self) -> tuple[str, ...]:
+        """The unstartable resources that the change would try to start."""
+        return tuple(dict.fromkeys(step.about for step in self._caused if self._fails(step)))
+
+    @property
+    def anyway(self) -> tuple[str, ...]:
+        """The steps that the cluster takes without the change as well."""
+        return tuple(step.text for step in self._unrelated if step.counted != BLOCKED)
+
+    @property
+    def waiting(self) -> tuple[str, ...]:
+        """The resources whose actions are blocked with or without the change."""
+        return tuple(dict.fromkeys(step.about for step in self._unrelated if step.counted == BLOCKED))
 
     def line(self) -> str:
         """Format the summary and the steps on one line."""
         if self.problem:
             return f"no plan: {self.problem}"
         first = _in_a_line(self.steps)
-        first += f"   cannot start: {', '.join(self.vain)}" if self.vain else ""
+        first += f"   cannot start: {', '.join(self.failed_starts)}" if self.failed_starts else ""
         first += f"   happens anyway: {_in_a_line(self.anyway)}" if self.anyway else ""
         nodes = f"   (as if {' and '.join(self.imagined)} were up)" if self.imagined else ""
         return f"{self.summary}{nodes}   {first}".rstrip()
@@ -112,17 +140,18 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
         return Forecast(problem=error.diagnostics[0].text())
     plan = plan_from(working_set)
     plan = plan._replace(changes=tuple(reclassify_failovers(sort_by_start_order(working_set, plan.changes), cib)))
-    steps = plan.steps()
-    return Forecast(
-        plan.summary(),
-        tuple(step.text for step in steps),
-        tuple(step.counted for step in steps),
-        tuple(step.about for step in steps),
-        plan.disturbed,
-        plan.stopped,
-        tuple(plan.fencing),
-        imagined,
-    )
+    return Forecast(plan, imagined=imagined)
+
+
+def encode_forecast(forecast: Forecast) -> dict[str, object]:
+    """Return a result of `forecast_of` in a form that can be serialized as JSON."""
+    return {**forecast.plan._asdict(), "imagined": forecast.imagined, "problem": forecast.problem}
+
+
+def decode_forecast(data: Mapping[str, Any]) -> Forecast:
+    """Rebuild the forecast that `encode_forecast` encoded."""
+    plan = Plan(tuple(map(NodeAction._make, data["nodes"])), tuple(map(ResourceChange._make, data["changes"])))
+    return Forecast(plan, imagined=tuple(data["imagined"]), problem=data["problem"])
 
 
 def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[str]:
@@ -136,7 +165,7 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
     """Return the JSON-serializable result of a front end's query."""
-    return asdict(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
+    return encode_forecast(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
 
 
 def serve() -> None:

@@ -62,7 +62,7 @@ def ssh_server_address() -> str:
 def fenced_local_node(forecast: Forecast, source: LiveSource) -> str:
     """Return the user's node if it would be fenced, else ''. Such a node cannot run an automatic rollback."""
     here = source.settings.name or local_hostname()
-    return here if here in forecast.fenced else ""
+    return here if here in forecast.plan.fencing else ""
 
 
 def describe_lockout(forecast: Forecast, before: Element, source: LiveSource, address: str) -> str:
@@ -102,7 +102,7 @@ async def predict_lockout(leaves: CibPrediction, cib: Element | None, source: So
         after = leaves(before)
         if after is None:
             return None
-        forecast = forecast_of(after, silent).beside(forecast_of(before, silent))
+        forecast = forecast_of(after, silent).relative_to(forecast_of(before, silent))
         words = describe_lockout(forecast, before, place, ssh_server_address())
         return Lockout.of(words, before, after, ssh_server_address()) if words else None
 

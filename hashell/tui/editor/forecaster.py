@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.status.live.frames import add_ring
 from hashell.status.ring.view import RingView
-from hashell.status.simulation.forecast import Forecast
+from hashell.status.simulation.forecast import Forecast, decode_forecast
 
 # Maximum size of a reply, in bytes.
 _LONGEST = 1 << 24
@@ -64,11 +64,11 @@ class SimulationProcess:
         given = before, tuple(silent)
         if self._before is None or self._before[0] is not before or self._before[1] != given[1]:
             self._before = *given, await self._plan(before, silent)
-        return found.beside(self._before[2])
+        return found.relative_to(self._before[2])
 
     async def _plan(self, cib: etree._Element, silent: Collection[int]) -> Forecast:
         found = await self.ask("plan", cib, silent)
-        return Forecast(**found) if found else Forecast(problem=_NO_RESULT)
+        return decode_forecast(found) if found else Forecast(problem=_NO_RESULT)
 
     async def end(self) -> None:
         process, self._process = self._process, None

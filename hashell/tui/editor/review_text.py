@@ -49,7 +49,7 @@ def review_text(
 
     `cut` warns of losing the user's connection, and `later` of effects deferred by maintenance mode.
     """
-    text, vain = Text(), find_unstartable(findings, draft)
+    text, unstartable = Text(), find_unstartable(findings, draft)
     if alone:
         text.append(f"{_NO_QUORUM_WARNING}\n\n", styles.get("bad", Style()))
     if cut:
@@ -59,7 +59,9 @@ def review_text(
     if forecast.waiting:
         what = "Waiting for quorum" if alone else "Waiting, with or without this change"
         text.append(f"{what}: {format_name_list(list(forecast.waiting))}\n\n")
-    for title, part in _review_sections(before, draft.root, forecast.without(vain), vain, findings, styles):
+    for title, part in _review_sections(
+        before, draft.root, forecast.without(unstartable), unstartable, findings, styles
+    ):
         text.append(f"{title}\n", Style(bold=True)).append(part).append("\n")
     text.append("Configuration changes\n", Style(bold=True))
     return text.append(difference_text(difference, dict(styles)))
@@ -85,7 +87,7 @@ def _review_sections(
     before: etree._Element,
     wanted: etree._Element,
     forecast: Forecast,
-    vain: Mapping[str, str],
+    unstartable: Mapping[str, str],
     findings: Sequence[Finding],
     styles: Mapping[str, Style],
 ) -> Iterator[tuple[str, Text]]:
@@ -103,8 +105,8 @@ def _review_sections(
         )
     for line in (forecast.problem or forecast.summary, *forecast.steps):
         happens.append(f"  {line}\n")
-    for name in forecast.vain:
-        happens.append(f"  {name} cannot start: {vain[name]}\n", bad)
+    for name in forecast.failed_starts:
+        happens.append(f"  {name} cannot start: {unstartable[name]}\n", bad)
     yield "What would happen", happens
     if forecast.anyway:
         yield "What happens even without this change", Text("".join(f"  {line}\n" for line in forecast.anyway))

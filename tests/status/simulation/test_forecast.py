@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.stack.interpreter import python_command
 from hashell.status.simulation.events import FailSpec
-from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_table
+from hashell.status.simulation.forecast import Forecast, decode_forecast, forecast_of, node_loss_table
 from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
@@ -20,6 +20,7 @@ from hashell.tui.editor.review_text import review_text
 from tests.grammar.sentences.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter
+from tests.status.simulation.forecasts import predict
 
 
 def drawing(*nodes: str) -> etree._Element:
@@ -52,15 +53,13 @@ def test_nodes_of_which_nothing_is_known_are_taken_for_up() -> None:
 
 
 def test_what_happens_anyway_is_no_effect_of_a_change() -> None:
-    before = Forecast("", ("stop db", "start web"), ("stops", "starts"), ("db", "web"), ("db",), ("db",))
-    after = Forecast(
-        "stops 2, …", ("stop db", "move ip", "stop www"), ("stops", "moves", "stops"), ("db", "ip", "www"), ("db", "ip")
-    )
-    found = after.beside(before)
-    assert found.summary == "stops 1, moves 1, restarts 0, starts 0" and found.steps == ("move ip", "stop www")
-    assert found.disturbed == ("ip",) and found.anyway == ("stop db",)
-    assert found.line().endswith("happens anyway: stop db")
-    assert after.beside(Forecast()) == after
+    before, after = predict("Stop db", "Start web"), predict("Stop db", "Move ip", "Stop www")
+    found = after.relative_to(before)
+    assert found.summary == "stops 1, moves 1, restarts 0, starts 0"
+    assert found.steps == ("stop     www  (n1)", "move     ip  (n1)")
+    assert found.disturbed == ("ip", "www") and found.anyway == ("stop     db  (n1)",)
+    assert found.line().endswith("happens anyway: stop db (n1)")
+    assert after.relative_to(Forecast()) == after
 
 
 def test_what_is_installed_nowhere_does_not_start() -> None:
@@ -69,9 +68,8 @@ def test_what_is_installed_nowhere_does_not_start() -> None:
 
 
 def test_what_is_restarted_and_cannot_start_is_gone() -> None:
-    steps, counted = ("restart  ip  (n1)", "start    www  (n1)"), ("restarts", "starts")
-    found = Forecast("", steps, counted, ("ip", "www"), disturbed=("ip",)).without({"ip", "www"})
-    assert found.steps == ("stop     ip",) and found.stopped == ("ip",) and found.vain == ("ip", "www")
+    found = predict("Restart ip", "Start www").without({"ip", "www"})
+    assert found.steps == ("stop     ip",) and found.stopped == ("ip",) and found.failed_starts == ("ip", "www")
     assert found.summary == "stops 1, moves 0, restarts 0, starts 0"
 
 
@@ -108,7 +106,8 @@ def test_a_process_answers_one_question_after_the_other() -> None:
         check=True,
     )
     plan, losses = map(json.loads, done.stdout.splitlines())
-    assert plan["steps"] == ["start    web  (paris)"] and isinstance(losses, list)
+    assert decode_forecast(plan).steps == ("start    web  (paris)",) and isinstance(losses, list)
+    assert decode_forecast(plan) == forecast_of(drawing("paris"))
 
 
 def test_what_starts_later_stands_later() -> None:
@@ -136,11 +135,10 @@ def test_what_failed_is_tried_again_with_other_values() -> None:
 
 
 def test_what_is_blocked_with_the_change_and_without_happens_neither_way() -> None:
-    blocked = ("stop ip (blocked)", "start ip2 (blocked)"), ("blocked", "blocked"), ("ip", "ip2")
-    before = Forecast("", *blocked)
-    after = Forecast("", *((*old, new) for old, new in zip(blocked, ("start web", "starts", "web"), strict=True)))
-    found = after.beside(before)
-    assert (found.steps, found.anyway, found.waiting) == (("start web",), (), ("ip", "ip2"))
+    blocked = "Stop ip (blocked)", "Start ip2 (blocked)"
+    before, after = predict(*blocked), predict(*blocked, "Start web")
+    found = after.relative_to(before)
+    assert (found.steps, found.anyway, found.waiting) == (("start    web  (n1)",), (), ("ip", "ip2"))
     shown = review_text(cluster(), Configuration(cluster()), found, (), (), {}, alone=True).plain
     assert "Waiting for quorum: ip and ip2" in shown and "(blocked)" not in shown
 

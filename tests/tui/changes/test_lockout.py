@@ -8,17 +8,17 @@ from lxml import etree
 from hashell.client.source import LiveSource
 from hashell.model.operation.digest import parameters_digest
 from hashell.settings import NodeSettings
-from hashell.status.simulation.forecast import Forecast
 from hashell.tui.changes.action import Action
 from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout
 from hashell.tui.changes.preview import after_action
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
+from tests.status.simulation.forecasts import predict
 
 
 def test_who_would_have_his_own_node_fenced_is_told_its_name() -> None:
     source = LiveSource(NodeSettings(name="node1"))
-    assert fenced_local_node(Forecast(fenced=("node2", "node1")), source) == "node1"
-    assert not fenced_local_node(Forecast(fenced=("node2",)), source)
+    assert fenced_local_node(predict(fenced=("node2", "node1")), source) == "node1"
+    assert not fenced_local_node(predict(fenced=("node2",)), source)
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_an_address_is_the_same_however_it_is_written(where: str, parameter: str
     }
     inside = objects.get(where, f'<primitive id="vip">{pairs}</primitive>')
     cib = etree.fromstring(f"<cib><configuration><resources>{inside}</resources></configuration></cib>")
-    forecast, source = Forecast(disturbed=("vip",)), LiveSource(NodeSettings())
+    forecast, source = predict("Move vip"), LiveSource(NodeSettings())
     assert "vip provides" in describe_lockout(forecast, cib, source, connected)
     assert not describe_lockout(forecast, cib, source, "192.0.2.8")
     assert not describe_lockout(forecast, cib, source, "")

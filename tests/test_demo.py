@@ -26,10 +26,10 @@ from tests.terminal import Terminal
 #: Says who has got the signal: the program at the terminal, or the one that has started it.
 IN_FOREGROUND = """
 import asyncio, sys
-from hashell.demo import in_foreground
+from hashell.demo import run_in_foreground
 words = ["sh", "-c", "trap 'echo the program has it; exit' INT; echo ready; while :; do sleep 0.1; done"]
 try:
-    asyncio.run(in_foreground(words, {"PATH": "/bin:/usr/bin"}))
+    asyncio.run(run_in_foreground(words, {"PATH": "/bin:/usr/bin"}))
 except KeyboardInterrupt:
     print("its starter has it too")
 print(input("and the terminal is back: "))
@@ -187,7 +187,7 @@ def test_a_folder_without_room_is_told_of_before_anything_begins(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "file").touch()
-    with pytest.raises(HashellError, match="/file/demo cannot be made: Not a directory"):
+    with pytest.raises(HashellError, match="cannot create .*/file/demo: Not a directory"):
         demo.check_machine(tmp_path / "file" / "demo", "127.0.0.1")
     monkeypatch.setattr(demo.shutil, "disk_usage", lambda place: SimpleNamespace(free=3_000_000))
     with pytest.raises(HashellError, match="/not/yet has 3 MB left"):

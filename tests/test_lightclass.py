@@ -120,7 +120,7 @@ def test_a_field_may_have_a_default_or_none_with_what_else_it_is_told() -> None:
     assert [f.repr for f in dataclasses.fields(Told)] == [False, True]
     with pytest.raises(TypeError):
         Told()  # type: ignore[call-arg]
-    with pytest.raises(TypeError, match="no init"):
+    with pytest.raises(TypeError, match="options: init"):
         field(init=False)
 
 

@@ -182,7 +182,7 @@ GLOSSARY = (
     "  probed   checked once for whether a service runs there",
     "  PROMOTED the primary, where a service has copies on several nodes",
     "  ticket   a site's permission to run certain services",
-    "  ◂ 1  2 ▸ number of off-screen columns (▴ ▾: rows); scroll with the arrow keys",
+    "  ◂ 1  2 ▸ columns off screen (▴ ▾: rows); the arrow keys scroll",
 )
 
 _KEY_HINTS = build_key_hints(_ACTIONS, COMMANDS)

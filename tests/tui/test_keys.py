@@ -309,7 +309,7 @@ async def test_a_problem_is_shown_whole_and_ended_by_the_key_that_it_names() -> 
         await press(pilot, "2")
         grid = app.grid()
         assert "the database is gone); fix the cause, then use key c on db" in grid.render_line(1).text
-        assert "db prefers node2 (cli-prefer-db): key u on db ends it" in grid.render_line(2).text
+        assert "db prefers node2 (cli-prefer-db): key u on db removes the constraint" in grid.render_line(2).text
         await press(pilot, "c", "y", "down", "u", "y")
         await until(pilot, lambda: stage.operator.actions == [Action("cleanup", "db"), Action("clear", "db")])
     async with stage.open(size=(150, 34), read_only=True) as (app, pilot):
@@ -341,7 +341,7 @@ async def test_who_leaves_during_a_move_is_told_what_becomes_of_it(monkeypatch: 
         with patch.object(app, "exit", wraps=app.exit) as leave:
             done.set()
             await until(pilot, lambda: not app.is_running)
-    assert "under way: move db node1: the constraint stays" in leave.call_args.kwargs["message"]
+    assert "in progress: move db node1: the constraint stays" in leave.call_args.kwargs["message"]
 
 
 async def test_a_read_only_monitor_changes_nothing() -> None:

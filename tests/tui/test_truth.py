@@ -176,7 +176,7 @@ async def test_a_start_that_does_not_come_becomes_a_problem_by_itself(monkeypatc
     monkeypatch.setattr("hashell.tui.sources.feed.GRACE", -1)
     stage = Stage(cib)
     async with stage.open() as (app, pilot):
-        await until(pilot, lambda: "vip does not run" in text_of(app, "#problems-line"))
+        await until(pilot, lambda: "vip is not running" in text_of(app, "#problems-line"))
     assert seen[0] == {"starting": ["vip"]}
 
 

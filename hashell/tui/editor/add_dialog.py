@@ -50,7 +50,7 @@ class AddBox(PickList):
         only: bool = False,
         kind: str = "",
         question: str = "What should the cluster run?",
-        hint: str = "website, postgres, floating address, power switch …",
+        hint: str = "website, postgres, virtual IP, power switch …",
     ) -> None:
         super().__init__(question, self._found, hint=hint)
         self._config, self._agents, self._kind = config, agents, kind

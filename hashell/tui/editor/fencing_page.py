@@ -34,7 +34,7 @@ from hashell.tui.widgets.key_hints import KeyLine
 DeviceTester = Callable[[str, str], Awaitable[FenceTest]]
 
 _COLUMNS = ("Node", "Device", "Agent", "Tried", "Last test")
-_KEYS = "t Test (no fencing)  * Test all  a Add a device  Enter Edit  Esc Back"
+_KEYS = "t Test (status only)  * Test all  a Add a device  Enter Edit  Esc Back"
 
 
 class FencingPage(Vertical):

@@ -67,7 +67,7 @@ def test_another_name_takes_all_that_refers_to_it_along(path: Path) -> None:
     draft.put("primitive data ocf:pacemaker:Dummy op monitor interval=10s timeout=20s", "db")
     assert draft.config.find("db") is None
     assert draft.config.get("db-needs").get("rsc") == "data"
-    with pytest.raises(HashellError, match="there is a ip already"):
+    with pytest.raises(HashellError, match="ip already exists"):
         draft.put("primitive ip ocf:pacemaker:Dummy", "data")
 
 
@@ -84,7 +84,7 @@ def test_what_runs_keeps_its_name_and_is_deleted_only_by_force(path: Path) -> No
 
 def test_a_node_that_is_in_the_ring_is_not_deleted(path: Path) -> None:
     draft = draft_of(path)
-    with pytest.raises(HashellError, match="node1 is in the cluster.*cluster remove node1"):
+    with pytest.raises(HashellError, match="node1: it is an active cluster member.*cluster remove node1"):
         draft.delete("node1", force=True)
     assert not draft.pending
     path.write_text(path.read_text().replace('in_ccm="true"', 'in_ccm="false"'))
@@ -266,7 +266,7 @@ from pathlib import Path
 draft = Draft(Connection(place=lambda: FileSource(Path(sys.argv[1]))))
 if draft.resume() is None:
     draft.put({NEW!r})
-    draft.write_down()
+    draft.autosave()
 os.kill(os.getpid(), 9)
 """
 

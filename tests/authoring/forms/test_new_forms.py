@@ -107,14 +107,14 @@ def test_of_the_options_there_is_one_form() -> None:
         ("IPaddr2", {}, "ip is missing"),
         ("IPaddr2", {"ip": "192.0.2.999"}, "ip cannot be '192.0.2.999'"),
         ("IPaddr2", {"ip": "192.0.2.9", "cidr_netmask": "abc"}, "cidr_netmask cannot be 'abc'"),
-        ("IPaddr2", {"ip": "192.0.2.9", "id": "a"}, "there is a a already"),
+        ("IPaddr2", {"ip": "192.0.2.9", "id": "a"}, "a already exists"),
         ("IPaddr2", {"ip": "192.0.2.9", "op start.timeout": "soon"}, "timeout cannot be 'soon'"),
-        ("ocf:hashell:webserver", {"port": "99999"}, "port cannot be '99999': it is a number from 1 to 65535"),
+        ("ocf:hashell:webserver", {"port": "99999"}, "port cannot be '99999': expected a number from 1 to 65535"),
         ("group", {"members": "a nosuch"}, "members cannot be 'nosuch'"),
         ("group", {"members": "a a"}, "members has a twice"),
         ("role", {"right 1": "write it all"}, "role: expected"),
         ("tag", {}, "members is missing"),
-        ("node", {"id": "node1"}, "there is a node1 already"),
+        ("node", {"id": "node1"}, "node1 already exists"),
     ],
 )
 def test_what_cannot_be_is_refused(what: str, values: dict[str, str], said: str) -> None:

@@ -303,7 +303,7 @@ async def test_of_a_node_in_maintenance_the_node_is_managed_again() -> None:
     async with left_alone(Action("maintenance", "node2", "on")).open() as (app, pilot):
         assert app.grid().go_to("db")
         await press(pilot, "M")
-        assert "Manage node2 again?" in said(app)
+        assert "End maintenance mode for node2?" in said(app)
 
 
 async def test_standby_ends_also_where_a_node_is_in_maintenance_as_well() -> None:

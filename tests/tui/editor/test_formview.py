@@ -167,7 +167,7 @@ async def test_an_id_that_exists_is_told_as_one_types() -> None:
         await press(pilot, "down", *"192.0.2.9", "up", *"vip")
         changed, explained = app.last(Editor.Changed), app.last(Editor.Explained)
         assert isinstance(changed, Editor.Changed) and isinstance(explained, Editor.Explained)
-        assert changed.statement is None and "there is a vip already" in explained.text
+        assert changed.statement is None and "vip already exists" in explained.text
         await press(pilot, "2")
         explained = app.last(Editor.Explained)
         assert isinstance(explained, Editor.Explained) and explained.text.startswith("the object's name")

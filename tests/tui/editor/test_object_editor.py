@@ -76,7 +76,7 @@ async def test_what_cannot_be_any_more_has_no_plan(tmp_path: Path) -> None:
         await press(pilot, "a", *"dummy", "enter")
         await until(pilot, lambda: "starts 1" in said(screen, "studio-plan"))
         await press(pilot, *["d", "b"])
-        await until(pilot, lambda: "there is a db already" in said(screen, "studio-about"))
+        await until(pilot, lambda: "db already exists" in said(screen, "studio-about"))
         await until(pilot, lambda: not said(screen, "studio-plan"))
 
 

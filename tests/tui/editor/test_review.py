@@ -148,7 +148,7 @@ async def test_a_frozen_node_is_no_end_of_a_commit(tmp_path: Path, monkeypatch: 
 async def test_a_committed_draft_is_not_offered_again_and_what_came_of_it_stays_true(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    wrong, states = ["db does not run"], []
+    wrong, states = ["db is not running"], []
 
     async def settled(*_: object) -> list[str]:
         states.append(said(app.screen, "review-state"))
@@ -162,7 +162,7 @@ async def test_a_committed_draft_is_not_offered_again_and_what_came_of_it_stays_
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: "db does not run" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "db is not running" in said(app.screen, "review-state"))
         assert states == [""], "what is saved is not being saved any more"
         assert said(app.screen, "review-title").startswith("Saved") and "y Save " not in said(app.screen, "review-keys")
         wrong.clear()
@@ -411,6 +411,6 @@ async def test_whoever_is_to_keep_a_change_hears_of_what_fails_after_it_was_done
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
         await until(pilot, lambda: "The change is applied." in said(app.screen, "review-state"))
-        wrong.append("www does not run")
+        wrong.append("www is not running")
         app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
-        await until(pilot, lambda: "www does not run" in said(app.screen, "review-state"))
+        await until(pilot, lambda: "www is not running" in said(app.screen, "review-state"))

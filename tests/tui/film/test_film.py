@@ -43,7 +43,7 @@ def test_the_film_is_small_safe_and_shows_the_keys_of_today() -> None:
     lines = {"".join("".join(line.itertext()).split()) for line in etree.fromstring(text.encode()).iter(f"{_SVG}g")}
     below = [footer_text({}, commands, size=SIZE).plain.splitlines() for commands in (COMMANDS, OF_THE_BOARD)]
     for keys in (KEYS.format(""), *below[0], *below[1]):
-        assert "".join(keys.split()) in lines, "make film takes it anew"
+        assert "".join(keys.split()) in lines, "run `make film`"
 
 
 @pytest.mark.timeout(900)

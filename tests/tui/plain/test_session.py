@@ -157,7 +157,7 @@ async def test_an_action_says_what_will_happen_and_wants_a_yes() -> None:
         await ear.until("there is no resource nothing-such")
         await ear.until("Type: stop RESOURCE")
         monitor.lines.put_nowait("yes")
-        await ear.until("yes is not known here")
+        await ear.until("Unknown command: yes")
         monitor.lines.put_nowait("log")
         await ear.until("hashell resource stop db   # ")
         assert stage.operator.actions == [Action("stop", "db"), Action("fence", "node2")]

@@ -36,7 +36,13 @@ async def test_a_key_that_locks_out_has_a_way_back(monkeypatch: pytest.MonkeyPat
         await press(pilot, key)
         if isinstance(app.screen, Choose):
             await press(pilot, *"node1", "enter")
-        await until(pilot, lambda: isinstance(app.screen, Confirm) and "which ip keeps: unless you" in said(app))
+        await until(
+            pilot,
+            lambda: (
+                isinstance(app.screen, Confirm)
+                and "which ip provides: the change is rolled back unless you" in said(app)
+            ),
+        )
         assert not guard.armed
         await press(pilot, "y")
         await until(pilot, lambda: isinstance(app.screen, StillThere) and bool(stage.operator.actions))
@@ -54,7 +60,13 @@ async def test_a_typed_command_has_a_way_back_as_well(monkeypatch: pytest.Monkey
     stage, guard = came_by_address(monkeypatch)
     async with stage.open() as (app, pilot):
         app.ask_and_run("resource ban ip node1")
-        await until(pilot, lambda: isinstance(app.screen, Confirm) and "which ip keeps: unless you" in said(app))
+        await until(
+            pilot,
+            lambda: (
+                isinstance(app.screen, Confirm)
+                and "which ip provides: the change is rolled back unless you" in said(app)
+            ),
+        )
         await press(pilot, "y")
         await until(pilot, lambda: isinstance(app.screen, StillThere) and bool(stage.operator.commands))
         assert guard.armed

@@ -1,4 +1,4 @@
-"""The section 8 man pages: hashelld(8), hashell-remoted(8) and fence_lease(8)."""
+"""The administration man pages: hashelld(8), hashell-remoted(8) and fence_lease(8)."""
 
 from __future__ import annotations
 

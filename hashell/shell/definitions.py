@@ -47,6 +47,8 @@ def _is_definition(line: LogicalLine) -> bool:
 def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo: bool) -> int:
     """Apply the lines before the first faulty one, except those that `undo` can reach, and return their number."""
     from hashell.authoring.workspace import UNDO_DEPTH
+    from hashell.grammar.checks.order_cycles import list_order_cycles
+    from hashell.grammar.cib import Cib
     from hashell.grammar.edit.apply import create_in_order
 
     space = session.working_copy
@@ -55,9 +57,14 @@ def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo
         statements = (space.parser.parse_words(split_words(line)) for line in islice(lines, count))
         applied = 0
         try:
-            with space.change():
+            with space.change() as before:
                 for _ in create_in_order(space.config, statements):
                     applied += 1
+                # The commit checks which statement closed an ordering cycle, so bisect until that one runs alone.
+                cycles = list_order_cycles(Cib(space.config.root))
+                if cycles and cycles != list_order_cycles(Cib(before)):
+                    applied //= 2
+                    raise HashellError(*cycles)
         except HashellError as error:
             if applied < count:  # otherwise the change stands, and only printing its notes failed
                 count = applied

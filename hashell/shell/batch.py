@@ -49,8 +49,11 @@ def _names_command(session: Session, line: LogicalLine) -> bool:
 
 def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
     """Run the command given as arguments. Return its exit code, and whether it only entered a level."""
-    line = words_as_line(words, parse_quotes=words[0] == "cfg" or "configure".startswith(words[0]))
-    if not session.preferences.on("core.add_quotes"):
+    parse_quotes = words[0] == "cfg" or "configure".startswith(words[0])
+    line = words_as_line(words, parse_quotes=parse_quotes)
+    if session.preferences.on("core.add_quotes"):
+        session.has_raw_quotes = not parse_quotes
+    else:
         line = next(iter(logical_lines(" ".join(words))), line)
     code = run_line(session, line)
     at_level = code is ExitCode.OK and len(session.stack) > 1 and not session.left

@@ -80,7 +80,8 @@ def parse_options(arguments: list[str]) -> tuple[Options, str, list[str]] | int:
             print(USAGE.rstrip("\n") if given.has("--help") else version_text())
             return 0
         form, used = find_form(words, argv=True)
-        if form is not None and words[0] not in PROGRAMS:
+        # The command reports a separate value that is missing or invalid, because it determines the exit code.
+        if form is not None and words[0] not in PROGRAMS and (form in FORM.words or FORM.name not in words):
             given.options.append((FORM.name, form))
             words = [word for index, word in enumerate(words) if index not in used]
         return _build_options(given), given.get("--file"), words

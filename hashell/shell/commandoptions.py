@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple, NoReturn
 
+from hashell.model.values.scalars import is_true
+
 #: Prefix that keeps argparse from taking a word for an option.
 _DATA = "\0"
 
@@ -108,7 +110,7 @@ def _mark_data(options: Sequence[Option], words: Sequence[str], *, strict: bool)
             marked.append(_DATA + word)
         elif known and known.value and equals:
             marked += [name, _DATA + value]
-        elif known and value.lower() in ("1", "on", "true", "yes"):
+        elif known and is_true(value):
             marked.append(name)
         elif awaits_value(options, word):
             if (following := next(rest, None)) is None:

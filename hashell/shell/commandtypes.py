@@ -10,10 +10,13 @@ from __future__ import annotations
 import importlib
 import re
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from hashell.lightclass import dataclass, field
-from hashell.shell.commandoptions import CONFIRM, Arguments, Option, OptionError, parse_arguments
+from hashell.shell.commandoptions import CONFIRM, FORM, Arguments, Option, OptionError, parse_arguments
+
+if TYPE_CHECKING:
+    from hashell.model.exit_codes import ExitCode
 
 
 @dataclass(frozen=True, eq=False)
@@ -63,6 +66,7 @@ class Command:
     #: Every word with a leading dash is an option, which may be abbreviated or combined. Otherwise only the exact
     #: spellings are, and other words reach the handler as arguments.
     strict: bool = False
+    checks_usage: bool = False  #: the handler checks the syntax further, and any misuse exits with 64
     parser: str = ""  #: a module whose `build_parser` defines the options instead, for a command shared with a program
 
     def all_options(self) -> tuple[Option, ...]:
@@ -82,9 +86,29 @@ class Command:
         except OptionError as error:
             raise HashellError(wrong.copy_with(problem=str(error))) from None
         most = self.max_arguments()
-        if len(given) < self.least() or (most is not None and len(given) > most):
+        if len(given) < self.least():
+            raise HashellError(wrong.copy_with(given=len(given)), exit_code=self.choose_misuse_code(words))
+        if most is not None and len(given) > most:
             raise HashellError(wrong.copy_with(given=len(given)))
         return given
+
+    def choose_misuse_code(self, words: Sequence[str]) -> ExitCode:
+        """Return the exit code for `words` that lack an argument or have an invalid `--output-as`.
+
+        Exit codes are a stable interface: unless its options are parsed strictly, a command exits with 64 only for a
+        wrong number of words, where options other than -y and --force count as words.
+        """
+        from hashell.model.exit_codes import ExitCode
+
+        if self.strict or self.parser or self.checks_usage:
+            return ExitCode.USAGE
+        uncounted = {name for option in self.all_options() if "--force" in option.names for name in option.names}
+        count = sum(word not in uncounted for word in words)
+        most = self.max_arguments()
+        if most is not None and self.forms:
+            most += any(word.startswith(f"{FORM.name}=") for word in words)
+        fits = count >= self.least() and (most is None or count <= most or bool(self.options))
+        return ExitCode.ERROR if fits else ExitCode.USAGE
 
     def full_help(self) -> str:
         """Return the help, followed by a table of the options that it does not mention."""

@@ -131,7 +131,8 @@ def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
     """Run a command. An `--output-as` among its words applies to its result and its errors, but to no later command."""
-    form, used = find_form([word.text for word in words])
+    typed = [word.text for word in words]
+    form, used = find_form(typed)
     if form is None or command.statement or command.handler.startswith("programs:"):
         return _run_command(session, command, words, start)
     words = [word for index, word in enumerate(words) if index not in used]
@@ -139,7 +140,10 @@ def _run_in_form(session: Session, command: Command, words: list[Word], start: l
         if form == "html" and any(form in argument.words for argument in command.args):
             return _run_command(session, command, [*words, words[0].named(form)], start)
         session.stack[:] = start
-        raise HashellError(BadOption(message=f"invalid --output-as value '{form}': expected text, json or xml"))
+        raise HashellError(
+            BadOption(message=f"invalid --output-as value '{form}': expected text, json or xml"),
+            exit_code=command.choose_misuse_code(typed[1:]),
+        )
     before = session.options.form, session.output.form
     session.options.form = session.output.form = form
     try:
@@ -289,7 +293,7 @@ def _is_abbreviation(text: str, name: str) -> bool:
 
 def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     """Parse the arguments and run the handler."""
-    if session.one_line and (command.statement or command.edits) and session.preferences.on("core.add_quotes"):
+    if session.one_line and session.has_raw_quotes and (command.statement or command.edits):
         words = [word.named(_unquote(word.text)) for word in words]
     given = [w.text for w in words[1:]]
     if _asks_for_help(command, words):

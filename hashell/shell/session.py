@@ -67,6 +67,7 @@ class Session:
         self.interactive = interactive  #: lines are typed at the prompt
         self.terminal = interactive  # there is a terminal for prompts and editors
         self.one_line = False  # a single command was given as arguments, so session state does not outlive it
+        self.has_raw_quotes = False  # quotes in those arguments have not been parsed yet
         self.connection = Connection(self.environ, self._warn_if_asked)
         self.connection.before_change = self._confirm_without_quorum
         self.root = root or root_level()

@@ -25,3 +25,25 @@ def test_example(hashell: Hashell, line: str, code: str, reason: str) -> None:
     assert hashell(*line.split()).code == int(code)
     result = hashell("--output-as=json", *line.split())
     assert (result.code, json.loads(result.err.splitlines()[0])["reason"]) == (int(code), reason)
+
+
+@pytest.mark.parametrize(
+    ("line", "as_arguments", "in_script"),
+    [
+        ("cluster diff", 64, 64),
+        ("cluster diff --checksum", 1, 1),
+        ("resource move -y", 64, 64),
+        ("resource move --keep", 1, 1),
+        ("resource ban --lifetime PT1M", 1, 1),
+        ("configure delete -f", 64, 64),
+        ("resource secret --skip-unreachable", 64, 64),
+        ("node show --output-as", 1, 1),
+        ("node show --output-as=bad", 64, 1),
+        ("node show node1 --output-as", 64, 64),
+        ("why web node1 --output-as=bad", 64, 1),
+        ("configure show --output-as bad", 1, 1),
+        ("status --output-as", 64, 64),
+    ],
+)
+def test_misuse_keeps_its_released_exit_code(hashell: Hashell, line: str, as_arguments: int, in_script: int) -> None:
+    assert (hashell(*line.split()).code, hashell(stdin=f"{line}\n").code) == (as_arguments, in_script)

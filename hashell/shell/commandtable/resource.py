@@ -153,6 +153,7 @@ def resource_level() -> Level:
                 "node until sync has reached it, which hashell runs by itself when the node returns.", changes=True,
                 example="secret web set passwd sesame", needs="cluster",
                 crmsh="better: all nodes get the value or none does, also those that join or return later",
+                checks_usage=True,
                 options=_SECRET),
         Command("why", "toplevel.status:why", "explain a resource's placement or state", (_RSC, _NODE),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nExplains why the resource runs where it "

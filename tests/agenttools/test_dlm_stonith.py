@@ -44,7 +44,7 @@ def test_only_a_fencing_after_the_failure_counts(fencer, monkeypatch, action, st
     fencer.history.return_value = [past]
     monkeypatch.setattr("sys.stdin", io.StringIO("other=1\nnode=7\nfail_time=1000\n"))
     assert main(["dlm_stonith"]) == (0 if suffices else 1)
-    assert fencer.fence.format_command != suffices
+    assert fencer.fence.called != suffices
 
 
 def test_node_is_fenced_by_name_with_the_action_of_the_cluster(fencer):
@@ -59,4 +59,4 @@ def test_invalid_request_fences_no_node(fencer, monkeypatch, request_text):
     with pytest.raises(SystemExit) as result:
         raise SystemExit(main(["dlm_stonith"]))
     assert result.value.code
-    assert not fencer.fence.format_command
+    assert not fencer.fence.called

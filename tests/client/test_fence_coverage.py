@@ -114,7 +114,7 @@ def test_it_depends_on_who_is_up() -> None:
 
 def test_the_stop_of_the_last_node_that_may_use_a_device_is_warned_of() -> None:
     (told,) = fencing_warnings_for_stop(running(OFF_2), ["node3"])
-    assert told.message.startswith("nobody can fence node1 any more, as no other node that is up may use f")
+    assert told.message.startswith("no node can fence node1 any more, as no other online node may use f")
     assert not fencing_warnings_for_stop(running(OFF_2), ["node2"]) and not fencing_warnings_for_stop(
         running(OFF_2), ["node1", "node3"]
     )
@@ -127,17 +127,17 @@ def test_a_rule_with_a_date_is_judged_by_the_day_in_question() -> None:
 
 
 def test_the_board_tells_it_before_and_after_the_loss() -> None:
-    (told,) = (p for p in problems_of(build_board(running(OFF_2 + OFF_3))) if "nobody can fence" in p.text)
-    assert told.what.startswith("nobody can fence node1, as no other node that is up may use f")
+    (told,) = (p for p in problems_of(build_board(running(OFF_2 + OFF_3))) if "cannot be fenced" in p.text)
+    assert told.what.startswith("node1 cannot be fenced, as no other online node may use f")
     lost = running(OFF_2 + OFF_3, "node1")
-    (told,) = (p for p in problems_of(build_board(lost)) if "nobody can fence" in p.text)
+    (told,) = (p for p in problems_of(build_board(lost)) if "cannot be fenced" in p.text)
     assert told.node == "node1" and told.remedy == "resource constraints f" and "node clearstate node1" in told.text
-    assert "no other node that is up may use f" in str(explain_node(lost, "node1"))
+    assert "no other online node may use f" in str(explain_node(lost, "node1"))
 
 
 def test_forecasts_count_on_no_fencing_that_nobody_can_do() -> None:
     assert not plan_of(running(OFF_2 + OFF_3, "node1")).fencing and "node1" in plan_of(running(OFF_2, "node1")).fencing
-    assert effects(running(OFF_2), running(OFF_2 + OFF_3))[0].startswith("nobody can fence node1 any more")
+    assert effects(running(OFF_2), running(OFF_2 + OFF_3))[0].startswith("no node can fence node1 any more")
     survival = Survival(deepcopy(running(OFF_2)), 2, host_now())
     assert survival.outcome(Loss(nodes=("node1",))).unfenced == []
     assert survival.outcome(Loss(nodes=("node1", "node3"))).unfenced == ["node1"]
@@ -185,26 +185,26 @@ location off2 f -inf: node2
 @pytest.mark.parametrize(
     ("command", "reason"),
     [
-        ("configure location off3 f -inf: node3", "no other node that is up may use f"),
-        ("resource ban f node3", "no other node that is up may use f"),
+        ("configure location off3 f -inf: node3", "no other online node may use f"),
+        ("resource ban f node3", "no other online node may use f"),
         ("resource stop f", "f is stopped"),
-        ("resource param f set pcmk_host_list ndoe1", "no device is for it"),
+        ("resource param f set pcmk_host_list ndoe1", "no device covers it"),
         ("resource stop rest", ""),
         ("configure location off1 f -inf: node1", ""),
     ],
 )
 def test_whichever_command_leaves_a_node_unfenced_says_so(hashell: Hashell, command: str, reason: str) -> None:
-    assert "nobody can" not in hashell("configure", "load", "update", "-", stdin=DEVICES).err
+    assert "no node can" not in hashell("configure", "load", "update", "-", stdin=DEVICES).err
     done = hashell(*command.split())
-    assert done.code == 0 and done.err.count("nobody can fence node1 any more") == bool(reason) and reason in done.err
+    assert done.code == 0 and done.err.count("no node can fence node1 any more") == bool(reason) and reason in done.err
 
 
 @pytest.mark.parametrize("rest", ["node2", "node2 node3"])
 def test_who_switches_fencing_on_is_told_of_the_nodes_that_no_device_is_for(hashell: Hashell, rest: str) -> None:
     devices = DEVICES.replace("=true", "=false").replace("node2 node3", rest)
-    assert "nobody can" not in hashell("configure", "load", "update", "-", stdin=devices).err
+    assert "no node can" not in hashell("configure", "load", "update", "-", stdin=devices).err
     done = hashell("configure", "property", "stonith-enabled=true")
-    assert done.code == 0 and done.err.count("nobody can fence node3 now that fencing is on") == (rest == "node2")
+    assert done.code == 0 and done.err.count("no node can fence node3 now that fencing is on") == (rest == "node2")
 
 
 async def test_a_move_whose_constraint_stays_says_so_too(cib_file: Path) -> None:
@@ -212,14 +212,14 @@ async def test_a_move_whose_constraint_stays_says_so_too(cib_file: Path) -> None
     move = Move(CibFile(FileSource(cib_file)), "f", lambda cib: ban(cib, "f", "node3"), away_from=["node3"])
     await move.begin()
     let_run(cib_file, f="node1")
-    assert "nobody can fence node1 any more" in str((await move.end(settled=True))[-1])
+    assert "no node can fence node1 any more" in str((await move.end(settled=True))[-1])
 
 
 def test_who_starts_a_device_that_no_other_node_may_use_is_told_that_it_is_not_enough(hashell: Hashell) -> None:
     hashell("configure", "load", "update", "-", stdin=DEVICES)
     hashell("resource", "stop", "f")
-    assert "nobody can" not in hashell("resource", "ban", "f", "node3").err
-    assert "nobody can fence node1 yet, as no other node" in hashell("resource", "start", "f").err
+    assert "no node can" not in hashell("resource", "ban", "f", "node3").err
+    assert "no node can fence node1 yet, as no other online node" in hashell("resource", "start", "f").err
 
 
 def with_a_failed_device(cib_file: Path, text: str = "") -> etree._Element:
@@ -263,15 +263,15 @@ def test_why_names_the_stopped_device_that_a_lost_node_waits_for() -> None:
     meta = etree.SubElement(root.find(".//primitive[@id='f']"), "meta_attributes", id="m")
     etree.SubElement(meta, "nvpair", id="r", name="target-role", value="Stopped")
     said = "\n".join(explain_node(root, "node1").lines())
-    assert "it cannot be fenced, f is stopped" in said and "resource start f" in said
+    assert "it cannot be fenced: f is stopped" in said and "resource start f" in said
 
 
 def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Path) -> None:
     root = with_a_failed_device(cib_file)
     (told,) = (problem for problem in problems_of(build_board(root)) if problem.subject == "f")
-    assert told.what.startswith("fencing of node1 is in doubt, as f does not run") and told.remedy == "configure edit f"
+    assert told.what.startswith("fencing of node1 may fail, as f is not running") and told.remedy == "configure edit f"
     survival = Survival(root, 1, host_now())
-    assert "But fencing of node1 is in doubt" in "\n".join(table_lines(survival, list(survival.outcomes())))
+    assert "But fencing of node1 may fail" in "\n".join(table_lines(survival, list(survival.outcomes())))
     assert table_data(survival, [])["doubts"] == [told.what]
     assert [survival.outcome(Loss(nodes=(name,))).as_json()["doubted"] for name in NODES] == [["node1"], [], []]
 
@@ -284,25 +284,25 @@ def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_run
     assert not outcome.down and outcome.harmful() and not survival.outcome(Loss(nodes=("node3",))).harmful()
     lines = table_lines(survival, [outcome])
     assert "loss of node1 (not fenced)" in "\n".join(lines)
-    assert lines[-1] == "Worst: loss of node1: nothing fences node1."
+    assert lines[-1] == "Worst: loss of node1: node1 cannot be fenced."
 
 
 @pytest.mark.parametrize(("node", "told"), [("node3", 1), ("node2", 0)])
 def test_the_monitor_foresees_that_a_stop_takes_the_last_who_may_fence(node: str, told: int) -> None:
     said = forecast_command(f"cluster stop {node}", classify_command(["cluster", "stop", node]), running(OFF_2))
-    assert sum(line.startswith("nobody can fence node1 any more") for line in said) == told
+    assert sum(line.startswith("no node can fence node1 any more") for line in said) == told
 
 
 def test_the_review_tells_of_nodes_without_a_device_when_fencing_is_switched_on() -> None:
     before, after = (running(f"property stonith-enabled={value}\n") for value in ("false", "true"))
     for root in (before, after):
         root.find(".//primitive[@id='rest']//nvpair").set("value", "node2")
-    assert any(line.startswith("nobody can fence node3 now that fencing is on") for line in effects(before, after))
+    assert any(line.startswith("no node can fence node3 now that fencing is on") for line in effects(before, after))
 
 
 def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:
     done = hashell("configure", "load", "update", "-", stdin=DEVICES.replace("list=node1", 'list="ndoe1 node4"'))
-    assert "is for ndoe1, which is no node" in done.err and "did you mean node1?" in done.err
+    assert "target ndoe1 is not a node" in done.err and "did you mean node1?" in done.err
     assert "node4" not in done.err
 
 

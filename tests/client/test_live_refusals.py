@@ -110,14 +110,14 @@ async def test_a_cleanup_that_would_be_refused_clears_no_failure(manager, verb, 
     manager.cib = cluster(db_failed=True)
     live_cluster = await open_cluster(LiveSource(manager.settings))
     with pytest.raises(
-        HashellError, match=f"forgetting what db did on .*ACLs.*let user {live.user_name(uid)}"
+        HashellError, match=f"clearing the history of db on .*ACLs.*for user {live.user_name(uid)}"
     ) as refused:
         await getattr(live_cluster, verb)("db")
     assert refused.value.exit_code == ExitCode.INSUFFICIENT_PRIV and manager.asked == ["cib_delete?"]
     await live_cluster.close()
 
 
-@pytest.mark.parametrize(("voter", "heard"), [("node9", "only votes"), ("node1", "no cluster is running")])
+@pytest.mark.parametrize(("voter", "heard"), [("node9", "is a voter"), ("node1", "no cluster is running")])
 async def test_a_voter_names_a_node_that_knows_more(
     voter: str, heard: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -66,5 +66,5 @@ async def test_only_the_end_of_the_own_request_counts(events: list[FencingEvent]
 
 
 async def test_who_cannot_ask_anybody_is_not_told_that_it_failed() -> None:
-    with pytest.raises(HashellError, match="nobody here knows how the fencing of node1 ended"):
+    with pytest.raises(HashellError, match="the result of fencing node1 is unknown"):
         await wait_for_fencing_result(NodeSettings(name="node1"), "node1", "hashell", 0.0)

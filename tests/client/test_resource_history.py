@@ -35,7 +35,7 @@ def test_nobody_forgets_what_a_node_that_is_away_may_still_run() -> None:
     states = state(1, ran("web"), online=False) + state(2, ran("web"))
     root = parse(cib(primitive("web"), states=states))
     assert [place.node for place in select_deletable(find_histories(root, "web", ""), "")] == ["n2"]
-    with pytest.raises(HashellError, match="n1 is away, and web may still run there"):
+    with pytest.raises(HashellError, match="n1 is offline, and web may still run there"):
         select_deletable(find_histories(root, "web", "n1"), "n1")
     root.find("status/node_state//lrm_rsc_op").set("operation", "stop")
     assert [place.node for place in select_deletable(find_histories(root, "web", "n1"), "n1")] == ["n1"]

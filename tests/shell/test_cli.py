@@ -43,7 +43,7 @@ def test_missing_script_is_exit_2(hashell: Hashell) -> None:
     [
         (["--bogus"], 64, "'--bogus' is not an option"),
         (["-f"], 64, "needs a value"),
-        (["-D", "pink", "status"], 64, "-D is plain"),
+        (["-D", "pink", "status"], 64, "invalid -D value 'pink'"),
         (["-o", "x"], 64, "SECTION.NAME=VALUE"),
         (["cnofigure"], 1, "did you mean 'configure'"),
         (["configure", "rename", "a"], 64, "usage: rename OLD NEW"),

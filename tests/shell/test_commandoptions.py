@@ -115,7 +115,7 @@ def test_every_option_in_a_usage_line_is_completed(hashell: Hashell) -> None:
 
 def test_no_handler_looks_for_an_option_among_its_positional_arguments() -> None:
     pattern = re.compile(r'"--?[A-Za-z][\w-]*" (not )?in words\b')
-    assert not [path.name for path in Path(commands.__file__).parent.glob("*.py") if pattern.search(path.read_text())]
+    assert not [path.name for path in Path(commands.__file__).parent.rglob("*.py") if pattern.search(path.read_text())]
 
 
 @pytest.mark.parametrize(

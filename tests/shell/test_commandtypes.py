@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import importlib
 import subprocess
 import sys
 
 import pytest
 
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Command
+from hashell.shell.commandtypes import Command, load_handler
 from hashell.shell.execute import help_text, level_help
 from hashell.shell.output import format_table
+from hashell.shell.programs import PROGRAMS
 
 COMMANDS = [("/".join((*path, c.name)), c) for path, level in root_level().walk() for c in level.commands]
 
@@ -18,7 +20,14 @@ COMMANDS = [("/".join((*path, c.name)), c) for path, level in root_level().walk(
 @pytest.mark.parametrize(("name", "command"), COMMANDS, ids=[n for n, _ in COMMANDS])
 def test_every_command_has_a_handler_and_help(name: str, command: Command) -> None:
     assert callable(command.load())
+    assert not command.explains or callable(load_handler(command.explains))
+    assert not command.parser or callable(importlib.import_module(command.parser).build_parser)
     assert command.hidden or (command.summary and help_text(command).startswith(command.name))
+
+
+def test_leave_handlers_and_programs_resolve() -> None:
+    assert all(callable(load_handler(level.leave)) for _, level in root_level().walk() if level.leave)
+    assert all(callable(importlib.import_module(module).main) for module in PROGRAMS.values())
 
 
 def test_names_are_unique_at_each_level() -> None:

@@ -110,7 +110,7 @@ def test_the_plan_says_what_a_lost_node_means_where_nodes_have_a_lease(
     typed, lease = opened(), LeaseView("held", seconds=0.3)
     typed("property stonith-enabled=true")
     typed("primitive ip IPaddr2 params ip=192.0.2.1")
-    said = "ip is without service for about 0.4 s when its node is lost (lease)"
+    said = "ip is unavailable for about 0.4 s when its node is lost (lease)"
     for view in (None, lease):
         monkeypatch.setattr("hashell.shell.commit_preview.read_lease_state", lambda session, view=view: view)
         typed("commit --plan")

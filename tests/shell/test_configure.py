@@ -148,12 +148,12 @@ def test_somebody_at_a_terminal_is_told_what_a_file_has_changed(
 
     (tmp_path / "two.crm").write_text("primitive a Dummy\nprimitive b Dummy\n")
     session = Session(interactive=True)
-    for said in ("2 objects are new or changed; `commit`", "two.crm is read: 2 objects"):
+    for said in ("2 objects are new or changed; `commit`", "loaded two.crm: 2 objects"):
         load(session, ["update", "two.crm"])
         assert said in capsys.readouterr().out
     session.interactive = False
     load(session, ["update", "two.crm"])
-    assert "this command commits that" in " ".join(capsys.readouterr().out.split())
+    assert "this command commits the changes" in " ".join(capsys.readouterr().out.split())
     session.close()
 
 
@@ -305,4 +305,4 @@ def test_what_is_gone_already_may_be_deleted_with_force(hashell: Hashell) -> Non
 
 def test_a_full_disk_is_no_matter_of_permissions() -> None:
     full = UnreadableFile(path="/mnt/a", reason=os.strerror(errno.ENOSPC))
-    assert "make room" in full.remedy() and "permissions" in UnreadableFile(path="a", reason="x").remedy()
+    assert "free space" in full.remedy() and "permissions" in UnreadableFile(path="a", reason="x").remedy()

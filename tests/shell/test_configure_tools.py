@@ -17,11 +17,11 @@ def test_undo_goes_back_change_by_change(hashell: Hashell, tmp_path: Path) -> No
         "undo\nundo\nshow type:primitive\nundo\nundo\nundo\n",
     )
     assert result.out.count("primitive a") == result.out.count("primitive b") == 1, result.out
-    assert "nothing is pending any more" in result.out and "no change to take back" in result.err and result.code == 1
+    assert "nothing is pending any more" in result.out and "no change to undo" in result.err and result.code == 1
 
 
 def test_undo_after_commit_has_nothing(hashell: Hashell) -> None:
-    assert "no change to take back" in hashell("configure", stdin="primitive a Dummy\ncommit\nundo\n").err
+    assert "no change to undo" in hashell("configure", stdin="primitive a Dummy\ncommit\nundo\n").err
 
 
 def test_graph_has_containers_and_constraints(hashell: Hashell, tmp_path: Path) -> None:

@@ -168,7 +168,7 @@ def test_programs_ask_for_scripts_in_json(hashell: Hashell, cib_file: Path) -> N
     assert ask(["run", "virtual-ip", {}])[0]["rc"] == 1  # type: ignore[index]
     assert ask(["run", "virtual-ip", {"ip": "192.0.2.7"}])[0]["rc"] == 0  # type: ignore[index]
     assert 'value="192.0.2.7"' in cib_file.read_text()
-    assert "no JSON array" in hashell("script", "json", '["list"').err
+    assert "not a JSON array" in hashell("script", "json", '["list"').err
 
 
 def test_help_knows_topics_and_commands_of_any_level(hashell: Hashell) -> None:
@@ -178,7 +178,7 @@ def test_help_knows_topics_and_commands_of_any_level(hashell: Hashell) -> None:
     assert "ResourceSets" in hashell("help", "resourcesets").out
     assert "cluster start" in hashell("help", "start").out and "resource start" in hashell("help", "start").out
     assert "modgroup" in hashell("help", "Overview").out and "--regression" in hashell("help", "CommandLine").out
-    assert "leave the shell" in hashell("help", "quit").out and "one level up" in hashell("help", "up").out
+    assert "leave the shell" in hashell("help", "quit").out and "up one level" in hashell("help", "up").out
     assert hashell("help", "nothing-of-this-name").code == 1
 
 

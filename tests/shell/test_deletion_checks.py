@@ -77,12 +77,12 @@ def test_a_clone_may_be_loaded_under_another_name(busy: Hashell, tmp_path: Path)
         (("filter", "false"), "exit status 1"),
         (("erase",), "is running"),
         (("load", "push", "less.crm"), "resource c is running"),
-        (("load", "push", "empty.crm"), "nothing in it"),
-        (("load", "replace", "empty.crm"), "nothing in it"),
-        (("load", "replace", "remark.crm"), "nothing in it"),
-        (("load", "replace", "-"), "nothing in it"),
+        (("load", "push", "empty.crm"), "input is empty"),
+        (("load", "replace", "empty.crm"), "input is empty"),
+        (("load", "replace", "remark.crm"), "input is empty"),
+        (("load", "replace", "-"), "input is empty"),
         (("load", "xml", "replace", "-"), "XML"),
-        (("load", "xml", "replace", "empty.xml"), "nothing in it"),
+        (("load", "xml", "replace", "empty.xml"), "input is empty"),
     ],
 )
 @pytest.mark.parametrize("force", [(), ("-F",)])
@@ -123,9 +123,9 @@ def test_a_shadow_cib_deletes_what_runs_only_when_somebody_agrees(busy: Hashell)
     busy("cib", "new", "old")
     busy("-c", "old", "configure", "delete", "--force", "u")
     refused = busy("cib", "commit", "old")
-    assert refused.code == 1 and "lacks what runs in the cluster: u" in refused.err
+    assert refused.code == 1 and "lacks running resources: u" in refused.err
     assert busy("cib", "new", "bare", "empty").code == 0
     refused = busy("-F", "cib", "commit", "bare")
-    assert refused.code == 1 and "no resources in shadow.bare" in refused.err
+    assert refused.code == 1 and "shadow.bare has no resources" in refused.err
     assert busy("configure", "show").out == before
     assert busy("-y", "cib", "commit", "old").code == 0 and "primitive u" not in busy("configure", "show").out

@@ -68,8 +68,8 @@ def test_the_interpreter_tells_of_all_of_it(tmp_path: Path) -> None:
     program = f"""
 import os, socket, subprocess, sys
 from pathlib import Path
-from hashell.shell.dry_run import confined_to
-sys.addaudithook(confined_to(Path({str(tmp_path / "inside")!r})))
+from hashell.shell.dry_run import build_audit_hook
+sys.addaudithook(build_audit_hook(Path({str(tmp_path / "inside")!r})))
 for work in (
     lambda: open({str(tmp_path / "mark")!r}, "w"),
     lambda: os.mkdir({str(tmp_path / "mark")!r}),

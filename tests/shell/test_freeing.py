@@ -72,7 +72,7 @@ def test_another_change_is_not_asked_about(cib: etree._Element) -> None:
 
 def test_a_node_is_not_forgotten_with_what_would_go_on_running_there(cib: etree._Element) -> None:
     check_leaves_nothing(cib, "node1")
-    with pytest.raises(HashellError, match="would go on running on node2"):
+    with pytest.raises(HashellError, match="would keep running on node2"):
         check_leaves_nothing(cib, "node2")
     lose_node2(cib)
     with pytest.raises(HashellError, match="web may still run there"):
@@ -151,7 +151,7 @@ def _ban_everywhere(cib: Cib) -> None:
         lambda cib: cib.section("resources").remove(cib.resource("edge")),
     ],
 )
-@pytest.mark.parametrize(("fencing", "harm"), [("false", "far would go on running"), ("true", "edge would be fenced")])
+@pytest.mark.parametrize(("fencing", "harm"), [("false", "far would keep running"), ("true", "edge would be fenced")])
 def test_however_the_connection_of_a_remote_node_stops(
     with_remote: etree._Element, edit: Callable[[Cib], object], fencing: str, harm: str
 ) -> None:
@@ -166,13 +166,13 @@ def test_however_the_connection_of_a_remote_node_stops(
 
 def test_also_by_the_stop_of_the_last_node_that_may_hold_it(with_remote: etree._Element) -> None:
     assert describe_stop_risk(with_remote, ["node1"]) == ""
-    assert describe_stop_risk(with_remote, ["node1", "node2", "node3"]).startswith("far would go on running")
+    assert describe_stop_risk(with_remote, ["node1", "node2", "node3"]).startswith("far would keep running")
 
 
 def test_a_script_is_warned(with_remote: etree._Element, hashell: Hashell, cib_file: Path) -> None:
     cib_file.write_bytes(etree.tostring(with_remote))
     done = hashell("configure", "location", "nowhere", "edge", "rule", "-inf:", "defined", "#uname")
-    assert done.code == 0 and "far would go on running in maintenance" in done.err
+    assert done.code == 0 and "far would keep running in maintenance" in done.err
 
 
 def _edited(root: etree._Element, edit: Callable[[Cib], object]) -> etree._Element:

@@ -25,10 +25,14 @@ def test_documents_have_the_lines_and_the_fields(hashell: Hashell) -> None:
 
 
 @pytest.mark.parametrize(
-    "lease", [LeaseView("held", "silent until there is a majority"), LeaseView("none", "maintenance-mode=true")]
+    ("lease", "cause"),
+    [
+        (LeaseView("held", "silent until there is a majority"), "a majority"),
+        (LeaseView("none", "maintenance-mode=true"), "maintenance-mode=true"),
+    ],
 )
-def test_nothing_is_said_to_wait_for_a_fencing_where_it_does_not(lease: LeaseView) -> None:
-    assert lease.text().endswith(lease.reason) and "fenced" not in lease.text()
+def test_nothing_is_said_to_wait_for_a_fencing_where_it_does_not(lease: LeaseView, cause: str) -> None:
+    assert lease.text().endswith(cause) and "fenc" not in lease.text()
 
 
 def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Hashell) -> None:
@@ -37,7 +41,7 @@ def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Ha
     for listed, good in (("node1 node2", False), ("node1 node2 node3", True)):
         assert hashell("-F", "configure", "load", "update", "-", stdin=device.format(listed)).code == 0
         told = hashell("cluster", "health").out
-        assert ("no fencing device is for it" in told) != good, told
+        assert ("no fencing device covers it" in told) != good, told
         assert ("ok      each node has a fencing device" in told) == good, told
 
 

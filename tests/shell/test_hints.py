@@ -28,7 +28,7 @@ from tests.hashellcommand import Hashell
             "stop it first: resource stop a; or: configure delete --force a",
             "configure",
             False,
-            "stop it first: resource stop a; or: delete --force a; `up` leads to where `resource` is",
+            "stop it first: resource stop a; or: delete --force a; type `up` first to reach `resource`",
         ),
         ("`configure show` lists all objects", "configure", False, "`show` lists all objects"),
         ("`ra list ocf` shows the agents", "configure", False, "`ra list ocf` shows the agents"),

@@ -64,7 +64,7 @@ def test_a_transition_has_a_log_tags_a_drawing_and_a_shadow(hashell: Hashell, st
     assert look(hashell, stored, "transition save 2 then")[0] == 0
     assert "primitive p" in hashell("-c", "then", "configure", "show").out
     assert look(hashell, stored, "transition save 2 then")[0] == 0
-    assert "another shadow CIB then" in look(hashell, stored, "transition save 1 then")[2]
+    assert "different shadow CIB then" in look(hashell, stored, "transition save 1 then")[2]
 
 
 def test_inputs_are_named_by_ranges_ends_of_paths_and_places(hashell: Hashell, stored: str) -> None:
@@ -102,7 +102,7 @@ def test_a_loss_is_found_by_its_node(hashell: Hashell, stored: str) -> None:
     for asked in ("", " node2", " p"):
         assert told in look(hashell, stored, f"failover{asked}")[1]
     assert "node1 was not lost, as far as is known without" in look(hashell, stored, "failover node1")[2]
-    unknown = "pp was not started elsewhere for a lost node, as far as is known without the logs of"
+    unknown = "pp did not fail over from a lost node, as far as is known without the logs of"
     assert unknown in look(hashell, stored, "failover pp")[2]
     assert '"steps"' in look(hashell, stored, "failover --output-as=json")[1]
 
@@ -115,7 +115,7 @@ def test_a_loss_that_moved_nothing_points_at_the_one_shortly_before(hashell: Has
             log.write(said.format(second, "Failed to receive the leave message. failed: 2"))
             log.write(said.format(second + 4, f"A new membership (1.{second + 4}) was formed. Members joined: 2"))
     told = look(hashell, stored, "failover node2")[1]
-    assert "nothing was started elsewhere" in told and "history failover p` shows that one" in told
+    assert "nothing was started elsewhere" in told and "history failover p`" in told
 
 
 def test_a_loss_stays_as_it_was_when_a_fencing_device_is_deleted(hashell: Hashell, stored: str) -> None:
@@ -135,13 +135,13 @@ def test_a_loss_stays_as_it_was_when_a_fencing_device_is_deleted(hashell: Hashel
         log.write(said.replace(":00,9", ":50,9").format("A new membership (1.10) was formed. Members left: 2"))
         log.write(said.replace(":00,9", ":50,9").format("Failed to receive the leave message. failed: 2"))
     told = look(hashell, stored, "failover")[1]
-    assert "10:00:50" in told and "shows that one" not in told
+    assert "10:00:50" in told and "earlier failover" not in told
 
 
 def test_what_holds_for_a_session_is_said_to_end_with_a_single_command(hashell: Hashell, stored: str) -> None:
     for words in (("limit", "2026-03-01 10:00"), ("detail", "1"), ("exclude", "x"), ("source", stored)):
-        assert "forgotten with the command" in hashell("-H", stored, "history", *words).out
-    assert "forgotten" not in look(hashell, stored, "detail 1")[1]
+        assert "discarded when the command ends" in hashell("-H", stored, "history", *words).out
+    assert "discarded" not in look(hashell, stored, "detail 1")[1]
 
 
 def test_configurations_are_shown_and_compared(hashell: Hashell, stored: str) -> None:
@@ -215,14 +215,14 @@ def test_a_tar_is_a_source_and_an_input_a_shadow(hashell: Hashell, stored: str, 
     result = hashell("history", stdin="source r.tar.gz\ntransition 2\n")
     assert result.code == 0 and "start    p" in result.out
     (tmp_path / "bad.tar").write_text("no tar")
-    assert "it is no report" in hashell("history", "source", "bad.tar").err
+    assert "not a report archive" in hashell("history", "source", "bad.tar").err
     assert hashell("cib", "import", f"{stored}/node1/pengine/pe-input-2.bz2", "old").code == 0
     assert "primitive p" in hashell("-c", "old", "configure", "show").out
 
 
 def test_the_source_may_be_an_option(hashell: Hashell, stored: str) -> None:
     assert "pe-input-2.bz2" in hashell("-H", stored, "history", "peinputs").out
-    assert "there is no such file" in hashell("-H", "none", "history", "peinputs").err
+    assert "no such file" in hashell("-H", "none", "history", "peinputs").err
 
 
 def test_the_rc_file_is_run(hashell: Hashell, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

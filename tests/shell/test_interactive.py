@@ -138,7 +138,7 @@ def test_only_a_whole_answer_counts(
     assert 'id="p"' not in cib_file.read_text()
     drive("configure\nprimitive p Dummy\nup\nquit\n", monkeypatch, [word, "yes"])
     assert 'id="p"' in cib_file.read_text()
-    assert capsys.readouterr().out.count(f"'{word}' is no answer") == (2 if word else 0)
+    assert capsys.readouterr().out.count(f"'{word}' is not a valid answer") == (2 if word else 0)
 
 
 @pytest.mark.parametrize("answer", ["^C", "cancel"])

@@ -29,12 +29,12 @@ def test_what_is_only_about_the_node_goes_with_it(hashell: Hashell) -> None:
         assert gone not in rest, rest
     assert "fencing_topology" in rest and "node2:" not in rest
     for left in ("power-all", "not-there", "by-day"):
-        assert left in rest and f"{left} still names node2 (hashell configure edit {left})" in told.err
+        assert left in rest and f"{left} still refers to node2 (hashell configure edit {left})" in told.err
     assert "other" in rest and "other still" not in told.err
 
 
 def test_without_the_word_it_is_only_told(hashell: Hashell) -> None:
     hashell("-F", "configure", "load", "update", "-", stdin=CONFIGURATION)
     told = hashell("-F", "node", "delete", "node2")
-    assert "power-node2 still names node2" in told.err and "power-node2" in hashell("configure", "show").out
+    assert "power-node2 still refers to node2" in told.err and "power-node2" in hashell("configure", "show").out
     assert hashell("node", "delete", "node1", "--every").code != 0

@@ -68,7 +68,11 @@ def test_move_waits_and_leaves_nothing() -> None:
     goal = other("p")
     moved = run("resource", "move", "p", goal)
     assert moved.code == 0, moved.err
-    assert f"moving p to {goal}" in moved.out and "settled" in moved.out and "is removed" in moved.out
+    assert (
+        f"moving p to {goal}" in moved.out
+        and "settled" in moved.out
+        and "removed the temporary constraint" in moved.out
+    )
     assert goal in run("resource", "locate", "p").out
     assert "cli-" not in run("configure", "show").out
 
@@ -77,7 +81,7 @@ def test_move_keep_and_lifetime_stay() -> None:
     goal = other("p")
     assert run("-w", "resource", "move", "p", goal, "--keep").code == 0
     assert f"location cli-prefer-p p role=Started inf: {goal}" in run("configure", "show").out
-    assert f"p prefers {goal} (cli-prefer-p): `hashell resource clear p` ends it" in run("status").out
+    assert f"p prefers {goal} (cli-prefer-p): `hashell resource clear p` removes" in run("status").out
     assert run("-w", "resource", "clear", "p").code == 0
     goal = other("p")
     assert run("-w", "resource", "move", "p", goal, "--lifetime", "PT1H").code == 0
@@ -90,7 +94,7 @@ def test_a_ban_stays_until_it_is_cleared() -> None:
     banned = run("-w", "resource", "ban", "p")
     assert banned.code == 0 and f"p will not run on {away} until `resource clear p`" in banned.out, banned.err
     assert other("p") == away
-    assert f"p is banned from {away} (cli-ban-p-on-{away}): `hashell resource clear p` ends it" in run("status").out
+    assert f"p is banned from {away} (cli-ban-p-on-{away}): `hashell resource clear p` removes" in run("status").out
     assert run("-w", "resource", "clear", "p").code == 0
     assert "cli-" not in run("configure", "show").out
 
@@ -134,10 +138,10 @@ def test_an_interrupted_move_gets_there() -> None:
 @pytest.mark.parametrize(
     ("line", "word", "remedy"),
     [
-        ("node clearstate node1", "really down", "with -y"),
-        ("node fence node1", "cuts it off", "with -y"),
-        ("cluster crash_test --kill-controld", "on purpose", "with -y"),
-        ("cluster destroy", "Delete the embedded", "with -y"),
+        ("node clearstate node1", "really down", "use -y"),
+        ("node fence node1", "cuts it off", "use -y"),
+        ("cluster crash_test --kill-controld", "real fault", "use -y"),
+        ("cluster destroy", "Delete the embedded", "use -y"),
         ("configure erase", "is running", "erase --force"),
     ],
 )
@@ -155,7 +159,7 @@ def test_a_node_that_no_other_replaces_leaves_with_consent_only(line: str) -> No
     assert run("-w", "configure", "location", "only", "p", "-inf:", away).code == 0
     try:
         refused = run(*line.format(home).split())
-        assert refused.code == 1 and "o other node is left for p" in refused.err and "with -y" in refused.err
+        assert refused.code == 1 and "o other node is left for p" in refused.err and "use -y" in refused.err
         assert other("p") == away and run("status").out.count("Online: [ node1 node2 ]") == 1
         if line.startswith("node standby"):
             assert run("-w", *line.format(home).split(), "-y").code == 0
@@ -175,7 +179,7 @@ def test_no_single_command_takes_the_last_node_from_a_service_unasked(line: str)
     before = run("configure", "show").out
     try:
         refused = run(*line.format(home).split())
-        assert refused.code == 1 and "o other node is left for p" in refused.err and "with -y" in refused.err
+        assert refused.code == 1 and "o other node is left for p" in refused.err and "use -y" in refused.err
         assert run("configure", "show").out == before and other("p") == away
         if line == "resource ban p":
             assert run("-w", *line.split(), "-y").code == 0
@@ -201,7 +205,7 @@ def test_a_node_that_takes_quorum_along_is_not_stopped_unasked() -> None:
 def test_no_wizard_begins_what_no_node_can_run() -> None:
     before = run("configure", "show").out
     refused = run("script", "run", "mailto", "email=root")
-    assert refused.code == 1 and "ocf:heartbeat:MailTo is installed on no node" in refused.err
+    assert refused.code == 1 and "ocf:heartbeat:MailTo is not installed on any node" in refused.err
     assert "apt-get install resource-agents" in refused.err
     assert run("configure", "show").out == before
     assert (
@@ -246,10 +250,10 @@ def test_a_reload_says_what_it_could_not_bring_into_force(cluster: Path) -> None
     assert "Stop all nodes together" in run("corosync", "set", "totem.transport", "knet").out
     try:
         for _ in range(2):
-            assert "not all of it is in force: the ring takes totem.transport" in run("corosync", "reload").err
+            assert "not in effect yet: changing totem.transport" in run("corosync", "reload").err
     finally:
         run("corosync", "set", "totem.transport", "udpu")
-    assert "in force" not in run("corosync", "reload").err
+    assert "in effect" not in run("corosync", "reload").err
 
 
 def test_restart_shows_what_it_waits_for() -> None:
@@ -356,7 +360,7 @@ def test_changes_of_others_are_kept_when_they_do_not_overlap() -> None:
         "!configure primitive extra ocf:pacemaker:Dummy meta target-role=Stopped",
         "commit",
     )
-    assert result.code == 0 and "both are kept" in result.out, result.err
+    assert result.code == 0 and "both changes are kept" in result.out, result.err
     shown = run("configure", "show").out
     assert "batch-limit=7" in shown and "priority=3" in shown and "primitive extra" in shown
     assert run("configure", "delete", "extra").code == 0

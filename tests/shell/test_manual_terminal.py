@@ -121,7 +121,7 @@ def test_template_edit(cib: Path, at_prompt: Type, monkeypatch: pytest.MonkeyPat
 def test_corosync_edit(cluster: Path, at_prompt: Type, monkeypatch: pytest.MonkeyPatch) -> None:
     editor(monkeypatch, cluster.parent, "token: .*", "token: 1777")
     terminal = at_prompt("corosync/edit")
-    terminal.expect("`corosync push` gives it to the others")
+    terminal.expect("`corosync push` copies it to the other nodes")
     leave(terminal)
     assert any("token: 1777" in path.read_text() for path in cluster.rglob("corosync.conf"))
 

@@ -23,7 +23,7 @@ BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"
         (["--to", "corosync"], "'corosync': expected hashell or pacemaker"),
         (["--to"], "--to needs a value"),
         (["--fast"], "'--fast' is not an option"),
-        (["hashell"], "say --to hashell"),
+        (["hashell"], "use --to hashell"),
     ],
 )
 def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
@@ -35,8 +35,8 @@ def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
     ("words", "said"),
     [
         (["--run="], "--run needs a command"),
-        (["a.whl", "--reboot"], "--reboot goes with --run"),
-        (["--run", "true", "--restart"], "without --restart"),
+        (["a.whl", "--reboot"], "--reboot requires --run"),
+        (["--run", "true", "--restart"], "--restart cannot be combined"),
         (["--fast"], "'--fast' is not an option"),
     ],
 )
@@ -56,17 +56,17 @@ def test_what_was_begun_goes_on_or_is_turned_round() -> None:
 
 
 def test_without_anything_begun_the_aim_has_to_be_named() -> None:
-    with pytest.raises(HashellError, match="--to hashell, or --to pacemaker"):
+    with pytest.raises(HashellError, match="--to hashell or --to pacemaker"):
         ordered([])
     assert ordered(["--to", "hashell", "node2"]).nodes == ["node2"]
 
 
 def test_a_turn_that_was_broken_off_comes_first() -> None:
-    with pytest.raises(HashellError, match="the turn of node2 was broken off"):
+    with pytest.raises(HashellError, match="node2 was interrupted"):
         ordered(["--to", "hashell", "node1"], BEGUN)
-    with pytest.raises(HashellError, match="a migration was broken off"):
+    with pytest.raises(HashellError, match="an interrupted migration"):
         upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
-    with pytest.raises(HashellError, match="an upgrade was broken off"):
+    with pytest.raises(HashellError, match="an interrupted upgrade"):
         ordered(["--to", "hashell"], RollingJob("run", ["node1"]))
 
 

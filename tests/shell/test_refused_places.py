@@ -1,4 +1,4 @@
-"""What is said where the ring of this node takes no connection, and where the node runs already."""
+"""What is said where this node's membership daemon takes no connection, and where the node already running."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from hashell.stack.wire.ipc.client import IpcError
     ("number", "words", "code"),
     [
         (errno.EACCES, "permission denied", ExitCode.INSUFFICIENT_PRIV),
-        (errno.ECONNREFUSED, "no cluster is running on the ring of this node", ExitCode.DISCONNECT),
+        (errno.ECONNREFUSED, "no cluster is running on this node", ExitCode.DISCONNECT),
     ],
 )
 def test_a_ring_that_refuses_is_not_taken_for_one_that_does_not_run(
@@ -39,4 +39,4 @@ def test_a_node_that_runs_is_started_without_a_fault(
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", "/nonexistent")
     monkeypatch.setattr(node, "running_pid", lambda _settings: 5)
     assert main(["cluster", "start"]) == 0
-    assert "runs already" in capsys.readouterr().out
+    assert "already running" in capsys.readouterr().out

@@ -10,12 +10,12 @@ from tests.hashellcommand import Hashell
 @pytest.mark.parametrize(
     ("words", "said"),
     [
-        (["add-remote"], "name one machine"),
-        (["add-remote", "a", "b"], "name one machine"),
-        (["add-remote", "-p", "many", "a"], "'many' is no port"),
+        (["add-remote"], "expected one host"),
+        (["add-remote", "a", "b"], "expected one host"),
+        (["add-remote", "-p", "many", "a"], "invalid port 'many'"),
         (["add-remote", "a", "-n"], "-n needs a value"),
         (["add-remote", "--fast", "a"], "'--fast' is not an option"),
-        (["remove-remote"], "name one node"),
+        (["remove-remote"], "expected one node"),
         (["start", "--embedded", "3", "--remotes", "some"], "'some' is not a number of remote nodes"),
         (["start", "--embedded", "3", "--remotes"], "--remotes needs a value"),
     ],

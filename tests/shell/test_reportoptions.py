@@ -63,7 +63,7 @@ def test_a_folder_alone_gets_a_report_with_a_name(dest: str) -> None:
     [
         ("-x", "'-x' is not an option"),
         ("-f", "-f needs a value"),
-        ("a b", "'b' is a second name"),
+        ("a b", "unexpected argument 'b'"),
         ("-f never", "is not a time"),
         ("-f 1d -t 2d", "end before it begins"),
         ("--nonsense", "is not an option"),

@@ -69,7 +69,7 @@ def test_several_primaries_are_not_all_demoted(
 ) -> None:
     cib_file.write_text(pretty(cluster()))
     monkeypatch.setattr(Board, "primaries", lambda board, name: ["node1", "node2"])
-    assert "has several primaries" in hashell("resource", "move", "disk-clone", *words).err
+    assert "is promoted on several nodes" in hashell("resource", "move", "disk-clone", *words).err
     assert "cli-ban" not in cib_file.read_text()
 
 
@@ -102,7 +102,7 @@ def test_what_a_member_was_told_itself_stays_unless_one_agrees(
     assert ordered.code == 0 and f"`{remedy}`" in ordered.out, ordered
     assert hashell("configure", "show", "a").out == before
     agreed = hashell("-y", "resource", order, "g")
-    assert agreed.code == 0 and "so that g decides" in agreed.out
+    assert agreed.code == 0 and "inherited from g" in agreed.out
     assert own not in hashell("configure", "show", "a").out
 
 
@@ -193,7 +193,7 @@ def test_constraints_name_what_was_named(hashell: Hashell) -> None:
     result = hashell("resource", "ban", "m3", "node1")
     assert "location cli-ban-m3-on-node1 m3 " in hashell("configure", "show").out
     assert "m3 belongs to h" not in result.out
-    assert "the constraint holds for all of it" in hashell("resource", "ban", "m1", "node1").out
+    assert "the constraint applies to the whole clone" in hashell("resource", "ban", "m1", "node1").out
     assert "resource clear m3" in hashell("resource", "clear", "h").out  # told, not taken
     hashell("resource", "clear", "m3")
     hashell("resource", "clear", "m1")
@@ -335,7 +335,7 @@ def test_durations_are_the_same_however_they_are_written(hashell: Hashell) -> No
 def test_manage_ends_a_maintenance(hashell: Hashell) -> None:
     hashell("resource", "maintenance", "a", "on")
     result = hashell("resource", "manage", "a")
-    assert "the maintenance of a is ended" in result.out
+    assert "a is no longer in maintenance" in result.out
     assert "is-managed=true" in (shown := hashell("configure", "show", "a").out) and "maintenance=true" not in shown
     hashell("maintenance", "on")
     assert "whole cluster is in maintenance" in hashell("resource", "manage", "a").err
@@ -385,7 +385,7 @@ def test_all_nodes_are_named_at_once(hashell: Hashell) -> None:
 def test_a_maintenance_is_told_at_its_begin_and_end(hashell: Hashell, begin: str, end: str, whose: str) -> None:
     begun = hashell(*begin.split())
     assert f"{whose} is in maintenance" in begun.out and f"`{end}` ends it" in begun.out, begun
-    assert f"the maintenance of {whose} is ended" in hashell(*end.split()).out
+    assert f"{whose} is no longer in maintenance" in hashell(*end.split()).out
 
 
 def test_a_shadow_cib_gets_the_state_of_the_cluster(hashell: Hashell, cib_file: Path) -> None:

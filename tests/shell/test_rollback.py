@@ -29,7 +29,7 @@ def two(hashell: Hashell) -> Hashell:
 def test_the_last_changes_are_put_back(two: Hashell, cib_file: Path) -> None:
     assert two("resource", "stop", "a").code == 0
     result = two("configure", "rollback", "2")
-    assert result.code == 0 and "takes back" in result.out and "-primitive b" in result.out, result.err
+    assert result.code == 0 and "rolling back" in result.out and "-primitive b" in result.out, result.err
     shown = two("configure", "show").out
     assert "primitive a" in shown and "primitive b" not in shown and "target-role" not in shown
 
@@ -38,7 +38,7 @@ def test_a_rollback_is_a_change_like_others(two: Hashell) -> None:
     before = two("configure", "show").out
     assert "primitive b" not in (two("configure", "rollback"), two("configure", "show"))[1].out
     again = two("configure", "rollback")
-    assert again.code == 0 and "makes again what it took back" in again.out
+    assert again.code == 0 and "reapplies the change" in again.out
     assert two("configure", "show").out == before
 
 

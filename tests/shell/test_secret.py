@@ -110,7 +110,7 @@ def test_values_come_from_stdin_or_a_file_and_stay_out_of_command_lines(tmp_path
     value = "Hush 'a' \"$(b)\" \\n é"
     with patch("subprocess.Popen", wraps=subprocess.Popen) as started:
         assert "Hush" not in succeed("--output-as=json resource secret piped set fake", value + "\n")
-    assert started.format_command and "Hush" not in str(started.call_args_list)
+    assert started.called and "Hush" not in str(started.call_args_list)
     assert stored("piped") == {value} and succeed("resource secret piped get fake") == value + "\n"
     (tmp_path / "value").write_bytes(b"\xef\xbb\xbfother\r\n")
     succeed(f"resource secret piped set fake --file {tmp_path}/value")

@@ -43,7 +43,7 @@ def test_a_saved_input_may_be_packed(cib: Path, capsys: pytest.CaptureFixture[st
     cib.write_bytes(packed)
     assert main(["-x", str(cib)]) == ExitCode.OK and "Online: [ n1 ]" in capsys.readouterr().out
     cib.write_bytes(packed[:100])
-    assert main(["-x", str(cib)]) == ExitCode.DATAERR and "cannot be unpacked" in capsys.readouterr().err
+    assert main(["-x", str(cib)]) == ExitCode.DATAERR and "cannot decompress" in capsys.readouterr().err
 
 
 def test_in_place_writes_the_result_back(cib: Path) -> None:
@@ -64,10 +64,10 @@ def test_without_run_only_the_status_is_shown(cib: Path, capsys: pytest.CaptureF
         (["-x", "MISSING"], ExitCode.DATAERR, "No such file"),
         (["-x", "BROKEN"], ExitCode.DATAERR, "not well-formed"),
         (["-x", "OTHER"], ExitCode.ERROR, "not a <cib>"),
-        (["-x", "CIB", "-t", "someday"], ExitCode.USAGE, "is no date"),
+        (["-x", "CIB", "-t", "someday"], ExitCode.USAGE, "invalid date"),
         (["-x", "CIB", "-i", "what"], ExitCode.USAGE, "RESOURCE_OPERATION_INTERVAL@NODE=RC"),
         (["-x", "CIB", "-F", "what"], ExitCode.USAGE, "--op-fail"),
-        (["-x", "CIB", "-S", "-O", "NOWHERE/out"], ExitCode.CANTCREAT, "another place"),
+        (["-x", "CIB", "-S", "-O", "NOWHERE/out"], ExitCode.CANTCREAT, "another path"),
         (["--strange"], ExitCode.USAGE, "--strange"),
     ],
 )
@@ -106,7 +106,7 @@ def survived(capsys: pytest.CaptureFixture[str], *options: str) -> str:
     """What is told of the losses that a file of statements survives."""
     assert main([*options, "--survive", "1"]) == ExitCode.OK
     said = capsys.readouterr()
-    assert "as if node1, node2" in said.err
+    assert "assuming that node1, node2" in said.err
     return said.out
 
 

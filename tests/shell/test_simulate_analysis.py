@@ -17,10 +17,10 @@ def test_why_after_changes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
     assert capsys.readouterr().out.splitlines() == [
         "web cannot run on n1:",
         "  - a location constraint keeps it off n1  [ban]",
-        "      to lift it: configure delete ban",
+        "      to change this: configure delete ban",
         "web cannot run on n2:",
         "  - n2 is offline",
-        "      to lift it: cluster start n2",
+        "      to change this: cluster start n2",
     ]
 
 

@@ -53,7 +53,7 @@ def test_an_earlier_failure_counts_only_for_the_requested_resource() -> None:
     failed = board_of(without(cluster(db_failed=True), "db"))
     failed = replace(failed, failures=board_of(cluster(db_failed=True)).failures)
     assert wait(fine, fine) == wait(fine, down) == wait(failed, failed, goals=[]) == ExitCode.OK
-    with pytest.raises(HashellError, match="db does not run"):
+    with pytest.raises(HashellError, match="db is not running"):
         wait(fine, failed)
     for state in (State.STARTED, State.CONFIGURED):
         with pytest.raises(HashellError, match="db is not running"):

@@ -66,8 +66,8 @@ def test_who_looks_at_a_level_does_not_stay_there(cib_file: Path, words: list[st
 
 def test_a_script_has_to_agree_to_what_destroys(hashell: Hashell, embedded: Path) -> None:
     refused = hashell("cluster", "destroy")
-    assert refused.code == 1 and "Delete the embedded" in refused.err and "say yes with -y" in refused.err
-    assert "say yes with -y" in hashell("-f", "-", stdin="cluster destroy\n").err
+    assert refused.code == 1 and "Delete the embedded" in refused.err and "use -y to confirm" in refused.err
+    assert "use -y to confirm" in hashell("-f", "-", stdin="cluster destroy\n").err
     assert "nothing was done" in hashell("-n", "cluster", "destroy").out
     assert (embedded / "cluster.json").exists()
 

@@ -94,7 +94,7 @@ def test_what_asks_no_cluster(alone: Hashell, line: str) -> None:
 def test_the_last_configuration_can_be_read(stopped: Hashell, line: str, said: str) -> None:
     result = stopped(*line.split())
     assert result.code == 0 and said in result.out, result.err
-    assert "does not run here" in result.err and "cib.xml" in result.err
+    assert "is not running here" in result.err and "cib.xml" in result.err
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_a_stopped_embedded_cluster_is_what_is_started(
     monkeypatch.setattr("hashell.deploy.node.start", lambda _tell: pytest.fail("the machine"))
     monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle._is_node", lambda: False)
     started = stopped("cluster", "start")
-    assert started.code == 0 and "2 embedded nodes run: node1 node2" in started.out
+    assert started.code == 0 and "2 embedded nodes are running: node1 node2" in started.out
 
 
 def test_on_a_node_of_a_real_cluster_the_machine_is_started(
@@ -164,6 +164,6 @@ def test_a_machine_without_a_ring_is_not_called_a_stopped_node(
 ) -> None:
     own = NodeSettings(corosync_conf=tmp_path / "corosync.conf", run_dir=tmp_path, ipc_prefix="hnone-")
     monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle.NodeSettings", lambda: own)
-    assert "this machine: not a cluster node\n" in alone("cluster", "status").out
+    assert "this host: not a cluster node\n" in alone("cluster", "status").out
     own.corosync_conf.touch()
-    assert "this machine: stopped\n" in alone("cluster", "status").out
+    assert "this host: stopped\n" in alone("cluster", "status").out

@@ -51,23 +51,23 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (f"{VIP}primitive web ocf:hashell:webserver", "listens on 127.0.0.1, where no other machine reaches it"),
+        (f"{VIP}primitive web ocf:hashell:webserver", "listens on 127.0.0.1, which other hosts cannot reach"),
         (f"{VIP}{SERVER}127.0.0.1\ncolocation c inf: web vip", "listens on 127.0.0.1"),
         (f"{VIP}{SERVER}127.0.0.1\nprimitive proxy haproxy\ngroup g vip proxy", ""),
         (f"primitive vip IPaddr2 params ip=127.0.0.100\n{SERVER}127.0.0.100\ngroup g vip web", ""),
         (SITE, "needs the address of vip, and may run on another node"),
         (f"{SITE}\ngroup g vip web", ""),
-        (f"{SITE}\ncolocation c inf: web vip", "may start before its address vip is there"),
+        (f"{SITE}\ncolocation c inf: web vip", "may start before its virtual IP vip"),
         (f"{SITE}\ncolocation c inf: web vip\norder o vip web", ""),
-        (f"{SITE}\ncolocation c inf: vip web", "may start before its address vip is there"),
+        (f"{SITE}\ncolocation c inf: vip web", "may start before its virtual IP vip"),
         (f"{SITE}\ncolocation c inf: vip web\norder o vip web", ""),
         (f"{SITE}\ncolocation c inf: vip disk\ncolocation d inf: web disk\nprimitive disk Dummy\norder o vip web", ""),
         (f"{SITE}\nprimitive disk Dummy\ngroup g disk web\ncolocation c inf: vip disk\norder o vip g", ""),
         (f"{SITE}\ncolocation c 100: web vip", "needs the address of vip, and may run on another node"),
-        (f"{SITE}\ngroup g web vip", "may start before its address vip is there"),
+        (f"{SITE}\ngroup g web vip", "may start before its virtual IP vip"),
         (f"{VIP}primitive web nginx\ngroup g web vip", ""),
         (f"{VIP}primitive web ocf:hashell:webserver\ncolocation c inf: vip web", "listens on 127.0.0.1"),
-        (f"{VIP}primitive web nginx\ncolocation c inf: web vip", "may start before its address vip is there"),
+        (f"{VIP}primitive web nginx\ncolocation c inf: web vip", "may start before its virtual IP vip"),
         (f"{VIP}primitive web nginx\ncolocation c inf: vip web", ""),
         (f"{VIP}primitive web nginx", ""),
         (
@@ -142,7 +142,7 @@ def test_an_address_without_a_network_is_told_where_that_is_certain(text: str, k
     [
         ("", "`configure group web-group vip web` keeps them together"),
         ("group site web x", "put vip before web in the group site"),
-        ("group net vip x", "put web behind vip in the group net"),
+        ("group net vip x", "put web after vip in the group net"),
         ("group site web x\ngroup net vip y", "`configure colocation web-with-vip inf: web vip` keeps them together"),
     ],
 )

@@ -11,12 +11,7 @@ from hashell.model.diagnostics import Place
 @pytest.mark.parametrize(
     ("text", "said", "line", "column"),
     [
-        (
-            "primitive p stonith:fence_apc\nprimitive q stonith:fence_apc params $id=1x a=b",
-            "cannot be one: '1x'",
-            2,
-            38,
-        ),
+        ("primitive p stonith:fence_apc\nprimitive q stonith:fence_apc params $id=1x a=b", "invalid id: '1x'", 2, 38),
         (
             "primitive p stonith:fence_apc params $id=s a=b\nprimitive q stonith:fence_apc params $id=s a=b",
             "'s'",

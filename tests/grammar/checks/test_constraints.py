@@ -50,7 +50,7 @@ def test_old_ones_are_not_told_of_whoever_changes_something_else() -> None:
 def test_members_of_a_group_cannot_be_kept_apart(score: str, is_told: bool) -> None:
     config = configured(f"primitive a Dummy\nprimitive b Dummy\ngroup g a b\ncolocation c {score}: a b")
     said = [one.text() for one in check_contradictions(config, [config.get("c")])]
-    assert said == ['c: "a runs apart from b" tears the group g apart: rules about it hold no more'] * is_told
+    assert said == ['c: "a runs apart from b" splits the group g, so constraints on the group no longer hold'] * is_told
 
 
 @pytest.mark.parametrize(
@@ -68,4 +68,4 @@ def test_an_order_by_a_promotion_that_never_comes_is_told(rule: str, names: list
     promoted = "primitive p ocf:pacemaker:Stateful\nclone p-clone p meta promotable=true\n"
     config = configured(f"{BASE}{promoted}order o {rule}\n")
     said = [one.text() for one in check_ineffective_orders(config, [config.get("o")])]
-    assert said == [f"o: {name} cannot be promoted, so that this order has no effect on it" for name in names]
+    assert said == [f"o: {name} cannot be promoted, so this order has no effect on it" for name in names]

@@ -32,10 +32,10 @@ def test_nodes_of_their_own_are_fine() -> None:
 @pytest.mark.parametrize(
     ("lines", "words"),
     [
-        ([REMOTE.format("node1", "a")], "called node1, which is a member of the ring"),
-        ([VM.format("vm", "node1")], "called node1, which is a member of the ring"),
-        ([VM.format("vm", "vm")], "called vm, which is the name of a resource"),
-        ([VM.format("vm", "g1"), VM.format("vm2", "g1 remote-addr=b")], "called g1, as that of vm"),
+        ([REMOTE.format("node1", "a")], "node1 is already used by a cluster node"),
+        ([VM.format("vm", "node1")], "node1 is already used by a cluster node"),
+        ([VM.format("vm", "vm")], "vm is already used by a resource"),
+        ([VM.format("vm", "g1"), VM.format("vm2", "g1 remote-addr=b")], "g1 is already used by vm"),
         ([REMOTE.format("r1", "a"), REMOTE.format("r2", "a")], "connects to a, port 3121, as r1 does"),
         ([REMOTE.format("r1", "a"), VM.format("vm", "a")], "connects to a, port 3121, as r1 does"),
     ],

@@ -82,32 +82,32 @@ def test_clean_configuration_has_no_findings() -> None:
     [
         (
             "op monitor interval=abc",
-            "error: p: interval of its monitor operation cannot be 'abc' (it is a time such as",
+            "error: p: interval of its monitor operation cannot be 'abc' (expected a duration such as",
         ),
         ("op monitor interval=10s timeout=soon", "error: p: timeout of its monitor operation cannot be 'soon'"),
         ("op start interval=0 start-delay=later", "start-delay of its start operation cannot be 'later'"),
-        ("op monitor interval=10s enabled=maybe", "enabled cannot be 'maybe' (it is true or false)"),
+        ("op monitor interval=10s enabled=maybe", "enabled cannot be 'maybe' (expected true or false)"),
         ("op monitor interval=10s record-pending=2", "record-pending cannot be '2'"),
         ("op monitor interval=10s interval-origin=noon", "interval-origin of its monitor operation cannot be 'noon'"),
         ("op monitor interval=10s op_meta enabled=maybe", "enabled of its monitor operation cannot be 'maybe'"),
         ("op monitor interval=10s op_meta on-fail=perhaps", "on-fail of its monitor operation cannot be 'perhaps'"),
         (
             "meta target-role=Foo",
-            "error: p: target-role cannot be 'Foo' (it is Started, Stopped, Promoted or Unpromoted)",
+            "error: p: target-role cannot be 'Foo' (expected Started, Stopped, Promoted or Unpromoted)",
         ),
         ("meta is-managed=hm", "error: p: is-managed cannot be 'hm'"),
         ("meta migration-threshold=few", "error: p: migration-threshold cannot be 'few'"),
         (
             "meta resource-stickiness=inf",
-            "error: p: resource-stickiness cannot be 'inf' (it is a whole number or INFINITY",
+            "error: p: resource-stickiness cannot be 'inf' (expected an integer or INFINITY",
         ),
         ("meta failure-timeout=never", "error: p: failure-timeout cannot be 'never'"),
         ("meta fencing-lease=auto", "error: p: fencing-lease cannot be 'auto'"),
         ("meta multiple-active=both", "error: p: multiple-active cannot be 'both'"),
-        ("port=80a", "error: p: parameter port cannot be '80a' (its agent wants a whole number)"),
+        ("port=80a", "error: p: parameter port cannot be '80a' (the agent expects an integer)"),
         ("depth=deep", "warning: p: parameter depth cannot be 'deep'"),
         ("quick=maybe", "warning: p: parameter quick cannot be 'maybe'"),
-        ("how=c", "error: p: parameter how cannot be 'c' (it is a or b)"),
+        ("how=c", "error: p: parameter how cannot be 'c' (expected a or b)"),
     ],
 )
 def test_a_value_that_cannot_be_read_is_named(words: str, message: str) -> None:
@@ -165,8 +165,8 @@ def test_defaults_and_containers_have_types_too() -> None:
         ),
         ("location l /x(/ 1: node1", "not a valid regular expression"),
         ("property stonith-enabled=true", "no fencing device"),
-        ("property no-quorum-policy=maybe", "'maybe' is not a value of no-quorum-policy"),
-        ("property fencing-lease=off", "'off' is not a value of fencing-lease: no would be used"),
+        ("property no-quorum-policy=maybe", "invalid value 'maybe' for no-quorum-policy"),
+        ("property fencing-lease=off", "invalid value 'off' for fencing-lease: no would be used"),
         ("primitive p Thing params ip=1\nfencing_topology node1: p", "p not a stonith resource"),
         ("primitive p IPadr2", "installed here (did you mean 'ocf:heartbeat:IPaddr2'?)"),
         ("primitive p fence_acp", "installed here (did you mean 'stonith:fence_apc'?)"),
@@ -187,7 +187,10 @@ def test_a_former_name_does_for_a_required_parameter(given: str, found: list[str
     ("holders", "told"),
     [
         (None, "error: p: ocf:heartbeat:Other: no such resource agent is installed here"),
-        ([], "error: p: ocf:heartbeat:Other is installed on no node (apt-get install resource-agents on all of them"),
+        (
+            [],
+            "error: p: ocf:heartbeat:Other is not installed on any node (apt-get install resource-agents on every node",
+        ),
         (["node2"], "warning: p: ocf:heartbeat:Other is not installed here, but on node2"),
     ],
 )
@@ -203,7 +206,7 @@ def test_who_is_not_watched_is_named_once() -> None:
         "rsc_template t Thing op monitor interval=10s timeout=20s\nprimitive d @t params ip=4"
     )
     assert [line for line in told if "no monitor operation" in line] == [
-        "warning: a, b have no monitor operation, so that a failure is not noticed (`configure monitor a 10s` adds one)"
+        "warning: a, b have no monitor operation, so failures will not be detected (`configure monitor a 10s` adds one)"
     ]
 
 
@@ -217,11 +220,11 @@ _PARTS = "".join(f"primitive {name} ocf:test:Thing params ip={name}\n" for name 
 @pytest.mark.parametrize(
     ("text", "found"),
     [
-        ("clone c a\nlocation l a 10: node1", "a, which is inside c"),
-        ("group g a b\nclone c g\nlocation l g 10: node1", "g, which is inside c"),
-        ("group g a b\nclone c g\ncolocation l inf: z b", "b, which is inside c"),
-        ("clone c a\norder o a z", "a, which is inside c"),
-        ("clone c a\ntag t a z\nlocation l t 10: node1", "a, which is inside c"),
+        ("clone c a\nlocation l a 10: node1", "a inside c"),
+        ("group g a b\nclone c g\nlocation l g 10: node1", "g inside c"),
+        ("group g a b\nclone c g\ncolocation l inf: z b", "b inside c"),
+        ("clone c a\norder o a z", "a inside c"),
+        ("clone c a\ntag t a z\nlocation l t 10: node1", "a inside c"),
         ("group g a b\nlocation l a 10: node1", ""),
         ("clone c a\nlocation l c 10: node1", ""),
     ],
@@ -253,7 +256,10 @@ def test_a_member_of_a_clone_is_no_party_to_a_constraint_whether_it_runs_or_not(
             '<lrm_rsc_op id="d_last_0"/></lrm_resource></lrm_resources></lrm></node_state>'
         )
     )
-    assert any(text.startswith("error: k: the cluster does not find d") for text in idle)
+    assert any(
+        text.startswith("error: k: the cluster would ignore the constraint, because it cannot resolve d")
+        for text in idle
+    )
     assert [str(d) for d in check(config, [config.get("k")])] == idle
 
 
@@ -264,7 +270,7 @@ def test_a_member_of_a_clone_is_no_party_to_a_constraint_whether_it_runs_or_not(
         ("fencing-watchdog-timeout=10s have-watchdog=true dc-version=3.0.0-x", []),
         ("stonith-watchdog-timeout=0 have-watchdog=false dc-version=3.0.0-x", []),
         ("stonith-watchdog-timeout=10s have-watchdog=false dc-version=3.0.0-hashell", ["warning: each node needs"]),
-        ("fencing-watchdog-timeout=10s have-watchdog=false dc-version=3.0.0-x", ["error: Pacemaker would end"]),
+        ("fencing-watchdog-timeout=10s have-watchdog=false dc-version=3.0.0-x", ["error: would shut down Pacemaker"]),
     ],
 )
 def test_nodes_that_fence_themselves_need_watchdogs(properties: str, found: list[str]) -> None:
@@ -284,7 +290,7 @@ def test_nodes_that_fence_themselves_need_watchdogs(properties: str, found: list
         ("'#unmae' eq node1", "no node has an attribute #unmae|did you mean '#uname'?"),
         ("'#uname' eq nod1", "referenced node nod1 does not exist|did you mean node1?"),
         ("'#uname' eq node2", "referenced node node2 does not exist|until that node joins"),
-        ("'#is_dc' eq yes", "#is_dc is never 'yes'|it is true or false"),
+        ("'#is_dc' eq yes", "#is_dc is never 'yes'|expected true or false"),
         ("defined '#kind'", ""),
         ("'#health-disk' eq red", ""),
         ("'#colour' eq red", ""),

@@ -19,13 +19,13 @@ DRBD = "primitive drbd ocf:linbit:drbd params drbd_resource=r0\nclone ms drbd me
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (f"{FS}{WEB}group g web fs", "web starts before fs, without which there is no /srv/web/apache.conf"),
+        (f"{FS}{WEB}group g web fs", "web starts before fs, which provides /srv/web/apache.conf"),
         (f"{FS}{WEB}group g fs web", ""),
         (f"{FS}{WEB}order o web fs", "web starts before fs"),
         (f"{FS}{WEB}order o Optional: web fs", ""),
         (f"{FS}{WEB}", ""),
         (f"{FS}{WEB}{FS.replace('primitive fs', 'primitive other')}group g fs web\norder o g other", ""),
-        (f"{FS}{VG}group g fs vg", "fs starts before vg, without which there is no /dev/data/web"),
+        (f"{FS}{VG}group g fs vg", "fs starts before vg, which provides /dev/data/web"),
         (f"{FS}{VG}group g vg fs", ""),
         (f"{FS.replace('/dev/data/', '/dev/mapper/data-')}{VG}group g fs vg", "fs starts before vg"),
         (f"{FS.replace('/dev/data/', '/dev/database/')}{VG}group g fs vg", ""),

@@ -111,10 +111,10 @@ def test_a_section_that_both_began_has_what_both_put_there() -> None:
 def test_a_clash_names_both_sides_and_no_secret() -> None:
     passwords = [cib(A.format(PARAMS.format("passwd", value))) for value in ("one", "two", "three")]
     assert [str(clash) for clash in merge(*passwords).clashes] == [
-        "instance_attributes of a is passwd=****** now, and was to be passwd=******"
+        "instance_attributes of a is now passwd=******, but was to be passwd=******"
     ]
     roles = [cib(A.format(META.format(pair))) for pair in (STOPPED, "", STARTED)]
-    assert [str(clash) for clash in merge(*roles).clashes] == ["target-role of a is Started now, and was to be deleted"]
+    assert [str(clash) for clash in merge(*roles).clashes] == ["target-role of a is now Started, but was to be deleted"]
 
 
 def test_the_state_and_the_counters_stay() -> None:
@@ -176,7 +176,7 @@ def test_an_object_comes_back_beside_one_that_has_its_parts() -> None:
 def test_a_resource_that_both_have_put_somewhere_is_in_one_place(is_mine: bool) -> None:
     base, mine, theirs = cib(), cib(A.format("")), cib(members("a", "b"))
     clashes = merge(base, mine, theirs).clashes
-    assert [str(clash) for clash in clashes] == ["the place of a is in g now, and was to be by itself"]
+    assert [str(clash) for clash in clashes] == ["the place of a is now in g, but was to be by itself"]
     settled = merge(base, mine, theirs, {"a": is_mine}).root
     assert len(settled.findall(".//primitive[@id='a']")) == 1
     assert (settled.find("configuration/resources/primitive[@id='a']") is not None) is is_mine

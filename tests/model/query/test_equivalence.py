@@ -30,7 +30,7 @@ def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> 
     refused, found = Session().workspace.findings(everything=True)
     assert not refused
     health = hashell("cluster", "health").out
-    assert "checks are good" in health
+    assert "checks passed" in health
     lost = deepcopy(cib)
     lost.find("status/node_state[@uname='node1']").attrib.update({"in_ccm": "false", "crmd": "offline"})
     return {

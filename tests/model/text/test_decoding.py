@@ -2,7 +2,7 @@
 
 import pytest
 
-from hashell.model.text.decoding import UNDECODABLE, decode_text
+from hashell.model.text.decoding import decode_text, encode_text
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
@@ -11,4 +11,5 @@ def test_unicode_encodings_and_line_ends(encoding: str) -> None:
 
 
 def test_an_invalid_byte_does_not_swallow_the_line_end() -> None:
-    assert decode_text(b"# caf\xe9\nb") == f"# caf{UNDECODABLE}\nb"
+    lines = decode_text(b"# caf\xe9\nb").split("\n")
+    assert [encode_text(line) for line in lines] == [b"# caf\xe9", b"b"]

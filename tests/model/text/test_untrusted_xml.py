@@ -62,7 +62,7 @@ def test_what_is_harmless_is_read_as_ever(limits, text) -> None:
         ("document type", lambda: b'<!DOCTYPE a [<!ENTITY b "c">]><a d="&b;"/>'),
         ("attributes", lambda: _attributes(2001)),
         ("attributes", lambda: _attributes(100_000)),
-        ("longer than", lambda: b"<a/>" + b" " * PRIVILEGED_XML_LIMITS.size),
+        ("exceeds the limit", lambda: b"<a/>" + b" " * PRIVILEGED_XML_LIMITS.size),
     ],
     ids=["entity", "2001 attributes", "100000 attributes", "long"],
 )
@@ -92,7 +92,7 @@ def test_no_encoding_hides_a_document_type(limits, encoding) -> None:
 
 @BOTH
 def test_a_bomb_is_refused_by_what_it_says(limits) -> None:
-    with pytest.raises(UntrustedXmlError, match="3000 compressed bytes would become"):
+    with pytest.raises(UntrustedXmlError, match="3000 bytes would expand to"):
         check_unpacked(limits.size, 3000, limits)
-    with pytest.raises(UntrustedXmlError, match="longer than"):
+    with pytest.raises(UntrustedXmlError, match="exceeds the limit"):
         check_unpacked(limits.size + 1, limits.size, limits)

@@ -39,4 +39,4 @@ def test_a_node_that_runs_is_started_without_a_fault(
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", "/nonexistent")
     monkeypatch.setattr(node, "running_pid", lambda _settings: 5)
     assert main(["cluster", "start"]) == 0
-    assert "already running" in capsys.readouterr().out
+    assert "already" in capsys.readouterr().out

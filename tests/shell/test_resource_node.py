@@ -303,7 +303,7 @@ def test_validate_all(hashell: Hashell, tmp_path: Path) -> None:
     assert hashell("configure", "validate-all", "a").code == 0
     hashell("configure", "primitive", "v", "IPaddr2", "ip=not.an.address")
     refused = hashell("configure", "validate-all", "v")
-    assert refused.code == 1 and "refuses v" in refused.err
+    assert refused.code == 1 and "rejects v" in refused.err
 
 
 def test_untrace_takes_everything_back(hashell: Hashell, cib_file: Path) -> None:

@@ -157,7 +157,8 @@ def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> boo
 def node_attribute(node: Node, name: str, target: str | None, assigned: bool = False) -> str | None:
     """Return a node attribute's value, or None if unset.
 
-    For a guest node with `target` "host", read it from the current or `assigned` host (scheduler-model.md 7.6).
+    For a guest node with `target` "host", read it from the current or `assigned` host
+    (docs/reference/scheduler-model.md 7.6).
     """
     if target is None or target.lower() != "host" or not node.is_guest():
         return node.attrs.get(name)

@@ -219,7 +219,7 @@ async def test_half_a_turn_is_the_last_of_a_daemon(site: Site, daemon: str) -> N
     await until("the next process of the daemon", anew)
     await until("both nodes online again", site.online)
     assert site.log().count("internal error, exiting") == failed + 1
-    assert re.search(rf"\b{daemon} ended with exit code 70\b", site.log())
+    assert re.search(rf"\b{daemon} exited with code 70\b", site.log())
 
 
 @pytest.mark.timeout(400)

@@ -104,7 +104,7 @@ def node(tmp_path: Path) -> Iterator[OneNode]:
         ("totem {", "totem", "corosync.conf:1: error: Line is not opening", 78),
         ("version: 2", "version: 7", "corosync.conf:2: error: This totem parser", 78),
         ("name: node1", "name: other", "the nodelist has other", 78),
-        ("127.0.0.11", "no such host", "corosync.conf:16: error: ring0_addr no such host has no address", 78),
+        ("127.0.0.11", "no such host", "corosync.conf:16: error: cannot resolve ring0_addr no such host", 78),
         ("nodelist {", "nodes {", "there is no nodelist", 78),
         ("nodelist {", "nodelist {\n node {\n  ring0_addr: 127.0.0.9\n  nodeid: 1\n }", "appears twice", 78),
         ("timestamp: hires\n}", "timestamp: hires\n", "Missing closing brace", 78),

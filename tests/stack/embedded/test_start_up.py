@@ -148,7 +148,7 @@ def test_what_is_in_the_way(node: OneNode) -> None:
         shutil.rmtree(folder, ignore_errors=True)
         folder.write_text("in the way")
         result = node.hashelld()
-        assert result.returncode == 73 and f"{folder} cannot be used" in result.stderr, result.stderr
+        assert result.returncode == 73 and f"cannot use directory {folder}" in result.stderr, result.stderr
         folder.unlink()
     (node.settings.ring_dir / "ringid_1").mkdir(parents=True)
     result = node.hashelld()

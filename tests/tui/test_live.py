@@ -183,7 +183,7 @@ async def test_what_is_stopped_by_shooting_its_node_is_not_told_as_done(
         await operator.run("-w configure primitive two ocf:my:stuck")
         await operator.run("-w configure location away one -inf: node1")
         await operator.run("-w configure location far two -inf: node1")
-        fenced = "(was|is being) fenced for that"  # the DC may hear of the end before our own fencer does
+        fenced = "(was|is being) fenced as a result"  # the DC may hear of the end before our own fencer does
         with pytest.raises(HashellError, match=rf"stop of one failed on node\d .*, and node\d {fenced}"):
             await operator.carry_out(Action("stop", "one"))
         with pytest.raises(HashellError, match=fenced):

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
+import os
 import signal
 import time
 from collections import deque
@@ -23,7 +25,7 @@ from hashell.model.values.durations import readable_interval
 from hashell.ra.agent import AgentJob
 from hashell.ra.dbus import BusError, BusLost, Call, SystemBus
 from hashell.ra.shutdownorder import CLUSTER_UNITS, extend_ordering, reload_drop_ins
-from hashell.ra.unitjournal import read_journal
+from hashell.ra.unitjournal import UnitJournal, read_journal
 
 _OVERRIDE = "50-pacemaker.conf"
 _SERVICE = "org.freedesktop.systemd1"
@@ -38,6 +40,12 @@ _CHANGING = ("activating", "deactivating")
 _REFUSED = ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired")
 _NO_UNIT = (f"{_SERVICE}.NoSuchUnit", f"{_SERVICE}.LoadFailed", f"{_SERVICE}.UnitMasked")
 _NO_METHOD = "org.freedesktop.DBus.Error.UnknownMethod"
+_PATH_CONDITIONS = (
+    "ConditionPathExists",
+    "ConditionPathIsDirectory",
+    "ConditionFileNotEmpty",
+    "ConditionFileIsExecutable",
+)
 _MAX_POLL_SECONDS = 2.0
 _JOBS_REMEMBERED = 256
 _DIAGNOSIS_TIMEOUT = 3.0
@@ -86,9 +94,11 @@ class UnitJobs:
                     f"failed: {_describe_exit(outcome, journal.status)} in "
                     f"{await self._name_command(path, journal.setting)}"
                 )
-        elif dependency := await self._find_failed_dependency(path):
+        elif dependency := await self._find_failed_dependency(path, journal):
             reason = f"{unit} requires {dependency}, which has failed"
             journal = await read_journal(self._journalctl, dependency, since)
+        elif errors := await self._inspect_required_paths(path, unit):
+            return replace(result, output="\n".join([*errors, journal.output]).rstrip())
         return replace(result, reason=reason, output=journal.output)
 
     async def _name_command(self, path: str, setting: str) -> str:
@@ -101,14 +111,36 @@ class UnitJobs:
         programs = {program for program, status in binding if status} or {program for program, _ in binding}
         return f"{setting}={programs.pop()}" if len(programs) == 1 else setting
 
-    async def _find_failed_dependency(self, path: str) -> str:
-        """Return a failed unit that keeps this one inactive, or ""."""
-        if await self._property(path, "ActiveState") == "inactive":
+    async def _find_failed_dependency(self, path: str, journal: UnitJournal) -> str:
+        """Return a failed unit that this one requires, directly or through inactive units, or "".
+
+        A unit that was never run keeps the state `failed` from an earlier crash, but logs nothing of its own.
+        """
+        state = await self._property(path, "ActiveState")
+        paths = [path] if state == "inactive" or (state == "failed" and not journal.output) else []
+        for dependent in paths:
             for relation in ("Requires", "Requisite", "BindsTo"):
-                for name in await self._property(path, relation):
-                    if await self._property(await self._load(name), "ActiveState") == "failed":
+                for name in await self._property(dependent, relation):
+                    required = await self._load(name)
+                    state = await self._property(required, "ActiveState")
+                    if state == "failed":
                         return str(name)
+                    if state == "inactive" and required not in paths:
+                        paths.append(required)
         return ""
+
+    async def _inspect_required_paths(self, path: str, unit: str) -> list[str]:
+        """Return an error line for each unusable path that the unit needs. systemd omits the path or the error."""
+        needed: dict[str, bool] = {}
+        with contextlib.suppress(BusError):
+            for name, triggers, negated, value, _ in await self._property(path, "Conditions"):
+                if name in _PATH_CONDITIONS and not (triggers or negated):
+                    needed[value] = name == "ConditionFileIsExecutable"
+            if unit.endswith(".service") and await self._property(path, "Result", f"{_SERVICE}.Service") == "resources":
+                files = await self._property(path, "EnvironmentFiles", f"{_SERVICE}.Service")
+                needed |= {file: False for file, is_optional in files if not (is_optional or {*file} & {*"*?["})}
+        errors = {file: await asyncio.to_thread(_check_path, file, is_program) for file, is_program in needed.items()}
+        return [f"ERROR: {file}: {error}" for file, error in errors.items() if error]
 
     async def _perform(self, unit: str, job: AgentJob) -> OperationResult:
         actions = {
@@ -346,6 +378,15 @@ class UnitJobs:
         except BusError:
             return False
         return True
+
+
+def _check_path(path: str, is_program: bool) -> str:
+    """Return the error that using a file would cause, or ""."""
+    try:
+        mode = Path(path).stat().st_mode & 0o777
+    except OSError as error:
+        return error.strerror or str(error)
+    return f"{os.strerror(errno.EACCES)} (mode {mode:04o})" if is_program and not mode & 0o111 else ""
 
 
 def _describe_exit(outcome: str, code: int) -> str:

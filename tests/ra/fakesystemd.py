@@ -21,12 +21,14 @@ from dbus_next.signature import Variant
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"
 KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped")
+REQUIRES = {"sshd": ["killed.service"], "crashed": ["sshd.service"]}
+FAILED = {"killed": "signal", "crashed": "signal", "unconfigured": "resources"}
 
 
 class FakeSystemd:
     def __init__(self, bus: Any) -> None:
         self.bus = bus
-        self.states = {**dict.fromkeys(KNOWN, "inactive"), "killed": "failed"}
+        self.states = {**dict.fromkeys(KNOWN, "inactive"), **dict.fromkeys(FAILED, "failed")}
         self.number = 0
         self.calls: list[str] = []
         self.subscribed: set[str] = set()
@@ -53,15 +55,19 @@ class FakeSystemd:
             command = ["/usr/sbin/check", ["check", "secret"], False, 0, 0, 0, 0, 0, 0, 0]
             return Message.new_method_return(message, "v", [Variant("a(sasbttttuii)", [command])])
         if name in ("Requires", "Requisite", "BindsTo"):
-            return Message.new_method_return(message, "v", [Variant("as", ["killed.service"] * (unit == "sshd"))])
+            return Message.new_method_return(message, "v", [Variant("as", REQUIRES.get(unit, []))])
+        if name == "EnvironmentFiles":
+            files = [["/no/optional.env", True], ["/no/required.env", False]]
+            return Message.new_method_return(message, "v", [Variant("a(sb)", files)])
         if name == "Conditions":
-            condition = ["ConditionPathExists", False, False, "/opt/app", 0]
-            return Message.new_method_return(message, "v", [Variant("a(sbbsi)", [condition])])
+            paths = {"ConditionPathExists": "/opt/app", "ConditionFileIsExecutable": "/dev/null"}
+            conditions = [[kind, False, False, path, 0] for kind, path in paths.items() if unit == "skipped"]
+            return Message.new_method_return(message, "v", [Variant("a(sbbsi)", conditions)])
         values = {
             "ConditionResult": unit != "skipped",
             "ActiveState": self.states.get(unit, "inactive"),
             "LoadState": "masked" if unit == "masked" else "loaded" if unit in KNOWN else "not-found",
-            "Result": "signal" if unit == "killed" else "exit-code" if self.states.get(unit) == "failed" else "success",
+            "Result": FAILED.get(unit, "exit-code" if self.states.get(unit) == "failed" else "success"),
             "ExecMainStatus": 9 if unit == "killed" else 3,
             "Description": f"The unit {unit}",
             "CanReload": unit == "good",

@@ -252,3 +252,16 @@ async def test_containers_outlast_the_cluster_at_shutdown(machine: Machine, monk
     ocf = OcfClass(NodeSettings(ocf_root=machine.folder), {}, sys.executable, machine.folder)
     assert (await ocf.run(AgentJob(AgentId.parse("podman"), "box", "start", 60))).rc == 0
     assert is_stopped_after_hashell(drop_in)
+
+
+@needs_bus
+async def test_an_indirect_dependency_is_named_after_an_earlier_crash(agents: SystemdClass):
+    result = await agents.run(AgentJob(AgentId("systemd", "", "crashed"), "r", "monitor", 60, interval=10))
+    assert "requires killed.service" in result.reason
+
+
+@needs_bus
+async def test_unusable_paths_are_named_with_their_errors(agents: SystemdClass):
+    assert "/dev/null: Permission denied" in (await agents.run(job("skipped", "start"))).output
+    result = await agents.run(AgentJob(AgentId("systemd", "", "unconfigured"), "r", "monitor", 60, interval=10))
+    assert "/no/required.env: No such file" in result.output and "optional" not in result.output

@@ -165,6 +165,28 @@ def local_hostname() -> str:
     return socket.gethostname().split(".")[0]
 
 
+def is_local_address(address: str) -> bool:
+    """Return whether `address` is assigned to this host."""
+    try:
+        family, kind, _, _, there = socket.getaddrinfo(address, 0, type=socket.SOCK_DGRAM)[0]
+        with socket.socket(family, kind) as probe:
+            probe.bind(there)
+    except OSError:
+        return False
+    return True
+
+
+def find_local_name(conf: str) -> str:
+    """Return this host's node name in the text of a corosync.conf, matched by host name or else by address, or ""."""
+    names = CorosyncText(conf).names()
+    if name := next((each for each in (socket.gethostname(), local_hostname()) if each in names), ""):
+        return name
+    cluster = parse_configured_cluster(conf)
+    addresses = next(iter(cluster.links().values()), {}) if cluster else {}
+    owners = [name for name, address in addresses.items() if is_local_address(address)]
+    return owners[0] if len(owners) == 1 else ""  # with ip_nonlocal_bind, every address seems local
+
+
 def this_host(settings: NodeSettings | None = None) -> Host:
     return Host(local_hostname(), settings or NodeSettings(), local=True)
 
@@ -202,15 +224,15 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
         return [Host(settings.name, settings, local=True) for settings in embedded]
     settings = NodeSettings()
     try:
-        names = CorosyncText(read_text(settings.corosync_conf)).names()
+        conf = read_text(settings.corosync_conf)
     except OSError as error:
         raise failed(
             f"this host is not in a cluster: {settings.corosync_conf}: {error.strerror}",
             NO_CLUSTER_HINT,
             reason="not-in-cluster",
         ) from None
-    here = (local_hostname(), socket.gethostname())
-    return [Host(name, settings, local=name in here) for name in names]
+    here = find_local_name(conf)
+    return [Host(name, settings, local=name == here) for name in CorosyncText(conf).names()]
 
 
 def local_or_first(hosts: Sequence[Host]) -> Host:

@@ -13,17 +13,20 @@ from functools import partial
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, local_hostname, parse_ssh_host, read_local_conf, this_host
+from hashell.client.hosts import (
+    Host,
+    is_local_address,
+    last_line,
+    local_hostname,
+    parse_ssh_host,
+    read_local_conf,
+    this_host,
+)
 from hashell.deploy import node
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.machines import scheduling_latency, sshkeys
-from hashell.deploy.machines.addresses import (
-    address_in_same_subnet,
-    check_address_free,
-    find_local_address,
-    is_local_address,
-)
+from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
 from hashell.deploy.machines.unit import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options

@@ -18,13 +18,22 @@ from typing import Any
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, local_hostname, map_hosts, parse_ssh_host, read_local_conf, this_host
+from hashell.client.hosts import (
+    Host,
+    is_local_address,
+    last_line,
+    local_hostname,
+    map_hosts,
+    parse_ssh_host,
+    read_local_conf,
+    this_host,
+)
 from hashell.deploy import node
 from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import sshkeys
-from hashell.deploy.machines.addresses import find_local_address, is_local_address, is_reachable
+from hashell.deploy.machines.addresses import find_local_address, is_reachable
 from hashell.deploy.machines.unit import enable_running, prepare
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options

@@ -14,10 +14,9 @@ from functools import partial
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host, this_host
+from hashell.client.hosts import Host, is_local_address, last_line, local_or_first, parse_ssh_host, this_host
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
-from hashell.deploy.machines.addresses import is_local_address
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.lightclass import dataclass

@@ -10,12 +10,12 @@ from typing import cast
 import pytest
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host
+from hashell.client.hosts import Host, is_local_address
 from hashell.deploy import cluster_init, cluster_join, node
 from hashell.deploy.cluster_init import conf_text, ensure_authkey
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.local_cluster import LocalCluster
-from hashell.deploy.machines.addresses import check_address_free, is_local_address
+from hashell.deploy.machines.addresses import check_address_free
 from hashell.deploy.options import Options
 from hashell.deploy.ring.check import validate_conf
 from hashell.model.diagnostics import HashellError

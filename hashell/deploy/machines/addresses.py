@@ -12,7 +12,7 @@ from ipaddress import IPv4Address, IPv4Network, ip_address, ip_interface
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, this_host
+from hashell.client.hosts import Host, is_local_address, this_host
 
 _ANSWER_SECONDS = 3.0
 _SSH = 22
@@ -128,17 +128,6 @@ def resolve_address(name: str) -> str:
         return str(socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)[0][4][0])
     except OSError:
         return ""
-
-
-def is_local_address(address: str) -> bool:
-    """Return whether `address` is assigned to this host."""
-    try:
-        family, kind, _, _, there = socket.getaddrinfo(address, 0, type=socket.SOCK_DGRAM)[0]
-        with socket.socket(family, kind) as probe:
-            probe.bind(there)
-    except OSError:
-        return False
-    return True
 
 
 def is_reachable(address: str, own: str = "") -> bool:

@@ -101,4 +101,5 @@ def live_records(source: Source, environ: Mapping[str, str], names: Sequence[str
             raise
         known = []
     hosts = named_hosts(names, known) if names else known
-    return LiveRecords("live", [], start=time.time() - PERIOD, hosts=hosts)
+    node_names = frozenset(host.name for host in known)
+    return LiveRecords("live", [], start=time.time() - PERIOD, node_names=node_names, hosts=hosts)

@@ -54,6 +54,7 @@ class Records:
     exclude: list[str] = field(default_factory=list)
     view: str = ""  #: the saved session it belongs to
     detail: int = 0  # 1 shows every log line
+    node_names: frozenset[str] = frozenset()  #: places known to be nodes; their logs may use a different host name
     _read: dict[str, tuple[object, list[LogLine]]] = field(default_factory=dict, repr=False)
     _dates: dict[Path, float] = field(default_factory=dict, repr=False)
 
@@ -170,7 +171,10 @@ class Records:
                 continue
         known = self._read.get(node)
         if known is None or known[0] != stamps:
-            known = self._read[node] = (stamps, _read_logs(sorted(stamps, key=_rank), node))
+            lines = _read_logs(sorted(stamps, key=_rank), node)
+            if node in self.node_names:
+                lines = [line if line.node == node else replace(line, node=node) for line in lines]
+            known = self._read[node] = (stamps, lines)
         return known[1]
 
     def events(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.status.board.views import ConfinedView
+from hashell.status.nodehealth import is_banned_by_health
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -41,7 +42,8 @@ def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
 
     Any resulting problem is reported for the device's target nodes instead.
     """
-    serving = {node.name for node in ws.nodes if _can_run_resources(node) and not node.is_pacemaker_remote()}
+    members = (node for node in ws.nodes if not node.is_pacemaker_remote())
+    serving = {node.name for node in members if _can_run_resources(node) and not is_banned_by_health(ws, node)}
     for top in ws.resources if users else ():
         if _is_device(top) and not top.active_nodes:
             places = {name for leaf in top.leaves() for name in users.get(leaf.xml_id(), ())}

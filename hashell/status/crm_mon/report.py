@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from lxml import etree
 
@@ -12,6 +12,7 @@ from hashell.lightclass import replace
 from hashell.model.text.xml_format import pretty
 from hashell.status.board.build import read_status
 from hashell.status.board.notices import notices_of
+from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import NOT_SEEN
 from hashell.status.crm_mon.facts import Facts
@@ -28,6 +29,8 @@ from hashell.status.listing.nodelist import write_nodes
 from hashell.status.listing.outline import Outline
 from hashell.status.listing.resourcelist import write_resources
 
+_MAX_HEADLINES = 3
+
 
 def status_report(facts: Facts, form: str) -> str:
     """Render the status report. `form` is text, html, xml or json."""
@@ -40,7 +43,7 @@ def status_report(facts: Facts, form: str) -> str:
 
 
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
-    """Render the status report followed by problems and notices, which crm_mon does not have.
+    """Render the status report with problems and notices, which crm_mon does not have.
 
     `directed` adapts the commands in a message to the front end. HTML omits the additions, as does XML, because
     Pacemaker's schema has no place for them.
@@ -52,14 +55,25 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
     unknown |= {view.key: NOT_SEEN for view in board.resources if view.unseen}
     unknown |= {view.key: "hidden by ACLs" for view in board.resources if view.veiled}
     facts.display = replace(facts.display, unknown=unknown)
-    problems, notices = ([directed(each.text) for each in found] for found in (problems_of(board), notices_of(board)))
+    worst_first = problems_of(board)
+    problems, notices = ([directed(each.text) for each in found] for found in (worst_first, notices_of(board)))
     if form == "json":
         told = {"problems": problems, "notices": notices}
         return json.dumps({**report_json(report_xml(facts)), **told}, indent=2, ensure_ascii=False)
-    lines = [status_report(facts, form).rstrip("\n")]
+    lines = [*map(directed, _list_headlines(facts, worst_first)), status_report(facts, form).rstrip("\n")]
     for heading, found in (("Needs Attention:", problems), ("Notices:", notices)):
         lines += ["", heading, *(f"  * {each}" for each in found)] if found else []
     return "\n".join([*lines, ""])
+
+
+def _list_headlines(facts: Facts, problems: Sequence[Problem]) -> list[str]:
+    """Return the lines above the cluster summary: the first problems, without advice. Stale data has none."""
+    if not problems or facts.stale or not facts.display.headers or "summary" in facts.display.omitted:
+        return []
+    lines = [f"Problem: {problem.what}" for problem in problems[:_MAX_HEADLINES]]
+    if more := len(problems) - len(lines):
+        lines.append(f"({more} more below)")
+    return [*lines, ""]
 
 
 def list_of_resources(cib: etree._Element) -> str:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.status.listing.failures import format_ctime
-from hashell.status.listing.nodelist import node_title
+from hashell.status.listing.nodelist import feature_set, node_title
 
 if TYPE_CHECKING:
     from hashell.status.crm_mon.facts import Facts
@@ -52,9 +52,8 @@ def head_of(facts: Facts) -> Head:
 
 
 def _has_mixed_versions(facts: Facts) -> bool:
-    """Return whether the online cluster nodes report different feature sets."""
-    versions = [n.attrs.get("#feature-set") or "" for n in facts.ws.nodes if n.online and not n.is_pacemaker_remote()]
-    return any(version != versions[0] for version in versions)
+    """Return whether the active cluster nodes report different feature sets. A pending node has yet to report."""
+    return len({feature_set(node) for node in facts.ws.nodes if not node.pending} - {""}) > 1
 
 
 def write_summary(facts: Facts, out: Outline) -> None:

@@ -70,21 +70,25 @@ class Context:
     def access(self) -> dict[str, Host | str]:
         """Return the host of each online node in scope, or the reason why it cannot be inspected."""
         names = [n for n in self.list_online("member", "remote", "voter") if self.scope.peers or n == self.local_name]
+        return self.connect(names, _HOST_TIMEOUT)
+
+    def connect(self, names: list[str], timeout: float) -> dict[str, Host | str]:
+        """Return each node's host, with `timeout` in seconds for a command, or the reason why the login failed."""
         if os.geteuid() and not self.settings.embedded:
             return dict.fromkeys(names, "this needs root")
         nodes = Nodes.find(self.cib, self.settings)
 
-        def connect(host: Host) -> Host | str:
+        def log_in(host: Host) -> Host | str:
             if not host.local and (host.name in nodes.members or host.name in nodes.remotes):
                 host = nodes.locate(host.name)
-            host = replace(host, seconds=_HOST_TIMEOUT)
+            host = replace(host, seconds=timeout)
             try:
                 host.run("true")
             except HashellError as error:
                 return error.diagnostics[0].text()
             return host
 
-        return dict(zip(names, map_hosts((Host(n, self.settings, local=n == self.local_name) for n in names), connect)))
+        return dict(zip(names, map_hosts((Host(n, self.settings, local=n == self.local_name) for n in names), log_in)))
 
     @property
     def hosts(self) -> dict[str, Host]:

@@ -51,6 +51,8 @@ def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[
     stranded, pinned = {}, []
     for unit in outcome.down:
         name = base_name(unit.removesuffix(PROMOTED))
+        if unit.endswith(PROMOTED) and unit.removesuffix(PROMOTED) in outcome.down:
+            continue  # the loss of the resource implies that of its promoted role
         top = tops[name]
         if context.eligible.get(top.id) == {node}:
             pinned.append(unit)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from ipaddress import ip_address
@@ -13,14 +13,17 @@ from lxml import etree
 
 from hashell.client.hosts import Host, last_line
 from hashell.health.context import Context
+from hashell.health.mounts import list_mount_requirements
 from hashell.health.requirements import Requirement, Requirements, list_storage_requirements
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
+from hashell.model.values.ids import base_name
 
 _PASSED = {
     "agents": "the agents and units are installed",
     "tools": "the tools for handlers and containers are installed",
     "files": "the configured programs, files and devices exist",
+    "mounts": "the managed file systems are usable",
     "storage": "the CIB can be stored",
     "names": "the names in corosync.conf resolve",
     "clocks": "the clock is in sync",
@@ -35,26 +38,33 @@ def check_hosts(context: Context) -> Iterator[Check]:
     """Check that each online node has what its resources and the cluster daemons need."""
     if not context.is_live:
         return
-    plans = {node: list(_list_requirements(context, node, host)) for node, host in context.hosts.items()}
+    found, tested = inspect_hosts(context, context.access)
+    if any(check.id == "hosts" for check in found):
+        yield from found
+        return
+    where = "every online node" if context.scope.peers else "this node"
+    for id in (id for id in _PASSED if id in tested):
+        yield from conclude(id, (check for check in found if check.id == id), f"{_PASSED[id]} on {where}")
+
+
+def inspect_hosts(context: Context, access: Mapping[str, Host | str]) -> tuple[list[Check], set[str]]:
+    """Return the results that are not OK, and the ids of the checks made. `access` is from `Context.connect`."""
+    hosts = {node: host for node, host in access.items() if isinstance(host, Host)}
+    plans = {node: list(_list_requirements(context, node, host)) for node, host in hosts.items()}
 
     def inspect(node: str) -> list[Check]:
-        host = context.hosts[node]
+        host = hosts[node]
         try:
             return [*evaluate(host, plans[node]), *(() if host.local else check_clock(host, node))]
         except HashellError as error:
             return [_report_unchecked(node, error.diagnostics[0].text())]
 
-    found = [_report_unchecked(node, reason) for node, reason in context.access.items() if isinstance(reason, str)]
+    found = [_report_unchecked(node, reason) for node, reason in access.items() if isinstance(reason, str)]
     with ThreadPoolExecutor(max_workers=16) as pool:
         found += [check for checks in pool.map(inspect, plans) for check in checks]
-    if any(check.id == "hosts" for check in found):
-        yield from found
-        return
     tested = {each.failure.id for plan in plans.values() for each in plan}
-    tested |= {"clocks" for host in context.hosts.values() if not host.local}
-    where = "every online node" if context.scope.peers else "this node"
-    for id in (id for id in _PASSED if id in tested):
-        yield from conclude(id, (check for check in found if check.id == id), f"{_PASSED[id]} on {where}")
+    tested |= {"clocks" for host in hosts.values() if not host.local}
+    return found, tested
 
 
 def _report_unchecked(node: str, reason: str) -> Check:
@@ -69,6 +79,11 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
         for resource in context.cib.iterfind("configuration/resources/*"):
             if node in context.eligible.get(resource.get("id", ""), ()) and not context.query.is_stopped(resource):
                 yield from requirements.list_for(resource)
+        running = {base_name(view.id) for view in context.board.resources if view.serves and node in view.nodes}
+        for primitive in (each for each in context.query.primitives() if each.get("id") in running):
+            if context.query.agent(primitive).type == "Filesystem":
+                parameters = context.query.parameters(primitive, known.attrs)
+                yield from list_mount_requirements(primitive.get("id", ""), node, parameters)
     if node in context.list_online("member", "voter"):
         yield from list_storage_requirements(host.settings, node, len(etree.tostring(context.cib)))
         links = context.conf.links().values() if context.conf else ()

@@ -17,7 +17,7 @@ from hashell.status.ring.advice import CANNOT_JOIN
 from hashell.status.ring.lease import expected_lease
 from hashell.status.ring.services import quorum, read_excluded_nodes, read_map, read_membership
 
-_CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash")
+_CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
 _STALE_ADVICE = (
     "the node stops it after the resources that depend on it. If `status` then still shows it here, use "
     "`resource restart`; if no resource has it any more, remove it with ip addr del, or keep it with "
@@ -47,16 +47,19 @@ def check_network(context: Context) -> Iterator[Check]:
 def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterator[Check]:
     try:
         values = connection.run(read_map(settings, _CRYPTO))
-        is_exposed = is_open(*(str(values.get(key) or "") for key in _CRYPTO))
+        transport, secauth, digest, cipher = (str(values.get(key) or "") for key in _CRYPTO)
     except (IpcError, CorosyncError, TimeoutError):
         conf = read_local_conf(settings)  # readable for users whom the daemon refuses
         if conf is None:
             yield Check("encryption", State.UNKNOWN, "cannot read the encryption settings")
             return
-        is_exposed = conf.is_open()
-    if is_exposed:
+        transport, secauth, digest, cipher = (conf.value(key) for key in _CRYPTO)
+    if is_open(transport, secauth, digest):
         message = "cluster traffic is UNAUTHENTICATED: any host on its network can disrupt the cluster"
         yield Check("encryption", State.PROBLEM, message, "see `help Encryption`")
+    elif cipher == "none" or not (cipher or secauth == "on"):
+        message = "cluster traffic is signed but not encrypted: any host on its network can read the configuration"
+        yield Check("encryption", State.NOTE, message, "see `help Encryption`")
     else:
         yield Check("encryption", State.OK, "cluster traffic is encrypted")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
 from pathlib import Path
@@ -15,6 +16,8 @@ from hashell.client.hosts import Host
 from hashell.deploy.migration.releases import Release
 from hashell.health import consistency, devices, fencing, hosts, network
 from hashell.health.context import Context
+from hashell.health.latent_faults import inspect_subject
+from hashell.health.mounts import list_mount_requirements
 from hashell.health.requirements import Requirement, Requirements, list_storage_requirements
 from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
@@ -138,3 +141,44 @@ def test_lease_advice(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(network, "expected_lease", AsyncMock(return_value=lease))
         (check,) = network.check_lease(context)
         assert check.state is state and advice in check.advice
+
+
+@pytest.mark.parametrize(
+    ("options", "mount", "usage", "expected"),
+    [
+        ("", "ext4 rw,errors=remount-ro", "echo 900 4096 1000 50 9", []),
+        ("", "ext4 ro,relatime", "echo 900 4096 1000 50 9", ["read-only"]),
+        ("", "xfs rw", "echo 5 4096 1000 50 0", ["full", "inodes"]),
+        ("", "fuse rw", "echo 0 512 0 0 0", []),
+        ("", "iso9660 ro", "echo 0 2048 1000 0 0", []),
+        ("noatime,ro", "ext4 ro", "echo 0 4096 1000 50 9", []),
+        ("", "nfs rw", "false", ["UNKNOWN", "UNKNOWN"]),
+    ],
+)
+def test_managed_file_system(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: str, mount: str, usage: str, expected: list[str]
+) -> None:
+    for name, command in (("findmnt", f"echo {mount}"), ("stat", usage)):
+        (tmp_path / name).write_text(f"#!/bin/sh\n{command}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    wanted = list(list_mount_requirements("data", "node1", {"directory": "/it's here", "options": options}))
+    assert all(word in str(check) for word, check in zip(expected, hosts.evaluate(HOST, wanted), strict=True))
+
+
+def test_latent_faults_are_limited_to_the_subject(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    resources = "primitive web Dummy params config=/no/web.conf\nprimitive db Dummy\ngroup site web\n"
+    context = pretend_live(settle(f"{resources}location off site -inf: node3"))
+    monkeypatch.setattr(context, "connect", lambda names, _: dict.fromkeys(names, HOST))
+    for subject, nodes in (("site", {"node1", "node2"}), ("node2", {"node2"}), ("db", set()), ("nosuch", set())):
+        assert {check.node for check in inspect_subject(context, subject) if check.id == "files"} == nodes
+
+
+@pytest.mark.parametrize(
+    ("secauth", "cipher", "state"),
+    [("", "", State.NOTE), ("on", "none", State.NOTE), ("on", "", State.OK), ("", "aes128", State.OK)],
+)
+def test_signing_is_not_encryption(monkeypatch: pytest.MonkeyPatch, secauth: str, cipher: str, state: State) -> None:
+    values = {"totem.crypto_hash": "sha256", "totem.secauth": secauth, "totem.crypto_cipher": cipher}
+    monkeypatch.setattr(network, "read_map", lambda _, keys: {key: values.get(key) for key in keys})
+    assert next(network.check_network(Mock(connection=Mock(run=lambda result: result)))).state is state

@@ -16,6 +16,7 @@ from hashell.health import failover
 from hashell.health.context import Context, Scope
 from hashell.health.results import Report, State
 from hashell.health.runner import run_checks
+from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.tui.sources.health_watch import HealthWatch
 from tests.hashellcommand import Hashell
@@ -116,3 +117,26 @@ def test_monitor_lists_failed_checks(settle: Settle, hashell: Hashell, tmp_path:
         (problem,) = problems_of(watch.add_to(board))
         assert expected in problem.what
     assert changed.call_count == 2
+
+
+def test_a_stranded_promotable_clone_is_named_once(settle: Settle) -> None:
+    nodes = "node 1: node1 attributes master-sql=9\nnode 2: node2 attributes standby=on\nlocation off db -inf: node3"
+    context = settle(f"primitive sql ocf:pacemaker:Stateful\nclone db sql meta promotable=true\n{nodes}")
+    assert context.board.places("db") == {"node1": True}
+    assert [check.message.split().count("db") for check in failover.check_failover(context) if check.resource] == [1]
+
+
+def test_an_unhealthy_node_is_blamed_for_its_stopped_fence_device(settle: Settle) -> None:
+    context = settle(
+        "primitive second stonith:fence_embedded params pcmk_host_list=node1\n"
+        "location pin second rule -inf: #uname ne node2\n"
+        "property node-health-strategy=migrate-on-red"
+    )
+    (state,) = context.cib.findall("status/node_state[@uname='node2']")
+    etree.strip_elements(state, "transient_attributes")
+    state.findall(".//lrm_resource[@id='second']")[0][:] = []
+    attributes = etree.SubElement(
+        etree.SubElement(state, "transient_attributes", id="2"), "instance_attributes", id="t"
+    )
+    etree.SubElement(attributes, "nvpair", id="disk", name="#health-disk", value="red")
+    assert [problem.subject for problem in problems_of(build_board(context.cib))] == ["node2"]

@@ -7,7 +7,7 @@ as lines. The detail views add failures, operations and logs.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing import FencingEvent
@@ -18,6 +18,7 @@ from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState
 from hashell.status.why.answer import INCIDENT, Explanation
 from hashell.status.why.controller_waits import add_waits
+from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.incidents import lead_with_failures
 from hashell.status.why.takeover import takeover_answers
@@ -37,11 +38,12 @@ def explain(
     lease: LeaseView | None = None,
     fencing: Sequence[FencingEvent] = (),
     waits: Sequence[Wait] = (),
+    excluded: Collection[str] = (),
 ) -> list[str]:
     """Explain the state of RESOURCE [NODE] or RESOURCE@NODE as lines of text, json or xml.
 
-    Failover behaviour is described only if `lease` is given. `fencing` is the fencing history. Raises HashellError for
-    an unknown resource or node, or an unusable CIB.
+    Failover behaviour is described only if `lease` is given. `fencing` is the fencing history, and `excluded` has the
+    nodes that run but cannot join. Raises HashellError for an unknown resource or node, or an unusable CIB.
     """
     name, node = (*words, "", "")[:2]
     if not node:
@@ -55,7 +57,7 @@ def explain(
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:
         explanation = replace(explanation, answers=(*explanation.answers, *takeover_answers(cib, name, lease)))
-    return render_explanation(explanation, form)
+    return render_explanation(mark_excluded_nodes(explanation, excluded), form)
 
 
 def render_explanation(explanation: Explanation, form: str) -> list[str]:

@@ -40,6 +40,7 @@ class Cause:
     value: int | None = None  # the score, if the cause has one
     because: tuple[Cause, ...] = ()
     failed: str = ""  #: the resource whose failed operation this is
+    action: str = ""  #: the action of that operation, if known
 
     def depth(self) -> int:
         """Return the length of the longest chain of causes that starts here."""

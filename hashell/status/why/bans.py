@@ -364,7 +364,9 @@ def _ordering(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
 
 
 def _connection(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
-    return [Cause(kind=entry.kind, node=node.name, text=f"it cannot run on the guest or remote node {node.name}")]
+    return [
+        Cause(kind=entry.kind, node=node.name, text=f"it cannot run on a guest or remote node, and {node.name} is one")
+    ]
 
 
 def _failures(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:

@@ -63,6 +63,7 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
             remedy=cleanup,
             first=_repair(operation, where, rsc),
             failed=name,
+            action=operation.get("operation", "") if operation is not None else "",
         )
     ]
 
@@ -99,6 +100,7 @@ def _threshold(case: Case, rsc: Resource, node: Node, cleanup: str) -> Cause:
         what = _describe(failed, node) if failed is not None else f"{name} failed to start on {node.name}"
         text = f"{what}; a failed start is not tried there again (start-failure-is-fatal)"
         first = _repair(failed, node, worst)
+        id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_")[0] or id
     else:
         times = "once" if count == 1 else f"{count} times"
         text = f"{name} failed {times} on {node.name} and reached migration-threshold={limit}"

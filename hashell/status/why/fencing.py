@@ -69,9 +69,7 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
             step.about: f"{step.about} on {step.who} after {loss.downtime(step.about):.1f} s" for step in up if loss
         }
         led = (
-            "was then scheduled for promotion on {}"
-            if is_done
-            else "had to wait for fencing before its promotion on {}"
+            "was then scheduled for promotion on {}" if is_done else "needed this fencing in order to be promoted on {}"
         )
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
         said += _services(gone, away, is_done)
@@ -140,7 +138,7 @@ def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iter
             sent = (
                 f"the cluster assigned {format_name_list(names)}"
                 if is_done
-                else f"{format_name_list(names)} had to wait for fencing before moving"
+                else f"{format_name_list(names)} needed this fencing in order to move"
             )
             yield f"{sent} to {target}"
         elif names:

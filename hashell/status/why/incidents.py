@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
+from hashell.model.query.agents import is_fence_agent
 from hashell.model.text.excerpts import find_further_lines
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
     from hashell.client.fencing import FencingEvent
 
 _MOST = 3
+#: Some fence agents print nothing when a login fails.
+_CHECK_DEVICE = "fix the fence device: check its address and credentials"
 _NOT_RUNNING = ("stopped", "unmanaged", "not-there")
 
 
@@ -78,7 +81,8 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
         chain += [f"{node} has to be fenced" for node in unclean]
         remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
         log = f" (see {newest.log} on {newest.node})" if newest.log and newest.log not in reason else ""
-        step = Cause(kind="next", text=f"fix the cause{log}", remedy=remedy)
+        is_device = any(base_name(view.id) == name and is_fence_agent(view.agent) for view in board.resources)
+        step = Cause(kind="next", text=_CHECK_DEVICE if is_device else f"fix the cause{log}", remedy=remedy)
         yield replace(answer, causes=(*_to_causes(*chain, _locate(name, board)), step))
 
 
@@ -89,7 +93,7 @@ def _explain_failed_fencing(nodes: Collection[str], board: Board) -> Iterator[An
         last = max(ended, key=lambda event: event.moment, default=None)
         if last is not None and last.state == "failed":
             chain = _to_causes(f"resources that require fencing cannot leave {name}")
-            step = Cause(kind="next", text="fix the fence device", remedy=f"node fence {name}")
+            step = Cause(kind="next", text=_CHECK_DEVICE, remedy=f"node fence {name}")
             yield Answer(
                 question=INCIDENT, text=headline(last) + f": {last.reason}" * bool(last.reason), causes=(*chain, step)
             )

@@ -42,8 +42,8 @@ def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer
 
 
 def _pluralize_cause(cause: Cause, node: str) -> Cause:
-    """Return the cause reworded to apply to several nodes."""
-    return replace(cause, node="", text=re.sub(rf"(?<!\w){re.escape(node)}(?!\w)", "them", cause.text))
+    """Return the cause reworded to apply to several nodes. The replacement is singular, so that verbs still agree."""
+    return replace(cause, node="", text=re.sub(rf"(?<![\w-]){re.escape(node)}(?![\w-])", "each of them", cause.text))
 
 
 def _format_nodes(nodes: list[str]) -> str:

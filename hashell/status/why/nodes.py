@@ -21,7 +21,7 @@ def node_causes(case: Case, node: Node) -> list[Cause]:
     if node.unclean:
         return [_unclean(case, node)]
     if not node.online and node.is_pacemaker_remote():
-        return [Cause(kind="offline", node=node.name, text=f"no connection to the remote node {node.name} is open")]
+        return [Cause(kind="offline", node=node.name, text=f"{node.name} is a remote node with no open connection")]
     if not node.online:
         return [
             Cause(kind="offline", node=node.name, text=f"{node.name} is offline", remedy=f"cluster start {node.name}")
@@ -125,5 +125,5 @@ def _guest(node: Node) -> list[Cause]:
             )
         ]
     if not node.online and (node.remote is None or node.remote.assigned_node is None):
-        return [Cause(kind="offline", node=node.name, text=f"the guest {node.name} is not connected")]
+        return [Cause(kind="offline", node=node.name, text=f"{node.name} is a guest node that is not connected")]
     return []

@@ -194,6 +194,9 @@ def _promoted_max_cause(case: Case, clone: Resource, node: Node) -> Cause:
     """Return the cause for an instance that is not promoted because promoted-max is reached."""
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max
+    if not most:
+        remedy = f"resource meta {clone.id} set promoted-max 1"
+        return Cause(kind="promoted-max", id=id, remedy=remedy, text="promoted-max=0 allows no promoted instance")
     promoted = (leaf.assigned_node for leaf in clone.leaves() if leaf.next_role == Role.PROMOTED)
     winners = list(dict.fromkeys(entry.node for entry in promoted if entry is not None))
     where = ", ".join(winner.name for winner in winners)
@@ -204,6 +207,6 @@ def _promoted_max_cause(case: Case, clone: Resource, node: Node) -> Cause:
     return Cause(
         kind="promoted-max",
         id=id,
-        remedy=f"resource move {clone.id} {node.name}" if most else f"resource meta {clone.id} set promoted-max 1",
+        remedy=f"resource move {clone.id} {node.name}",
         text=f"promoted-max={most}, and the instance on {where} has the higher promotion score",
     )

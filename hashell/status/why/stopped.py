@@ -39,7 +39,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
     for entry in case.facts(rsc, Kind.ON_FAIL_BLOCK):
         for cause in failure_causes(case, rsc, entry, entry.node):
             hands = "so the cluster takes no further action on it until you clean it up"
-            if "stop" in cause.text and not case.ws.fencing_enabled:
+            if cause.action == "stop" and not case.ws.fencing_enabled:
                 hands = "and without fencing the cluster cannot be sure that it has stopped"
             found.append(replace(cause, text=f"{cause.text}, {hands}", first=""))
     for entry in case.facts(rsc, Kind.TICKET_FREEZE):
@@ -159,8 +159,15 @@ def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
     firsts: list[Cause] = []
     for _, causes in by_node:
         firsts += causes[:1]
-    # Dependent resources quote only the first cause, and a failure is more likely to be news than a constraint.
-    return sorted(shortest_first(firsts), key=lambda cause: not any(each.failed for each in walk([cause])))
+    return sorted(shortest_first(firsts), key=_rank_cause)
+
+
+def _rank_cause(cause: Cause) -> tuple[bool, bool]:
+    """Return a sort key that puts failures first and colocations last. Dependent resources quote only the first cause.
+
+    A colocation only selects a node; the obstacle on that node is the reason why the resource is stopped.
+    """
+    return not any(each.failed for each in walk([cause])), cause.kind == Kind.COLOCATION and not cause.because
 
 
 def _collective(case: Case, rsc: Resource, depth: int) -> list[Cause]:

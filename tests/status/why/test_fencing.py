@@ -104,7 +104,7 @@ def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
     records: Records, result: str, when: int
 ) -> None:
     told = describe_fencing(replace(FENCED, state=result, when=when), records)
-    assert "web had to wait for fencing before moving to n2" in told
+    assert "web needed this fencing in order to move to n2" in told
     assert not any("assigned" in line or "fencing took" in line for line in told)
 
 

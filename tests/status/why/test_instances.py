@@ -30,7 +30,10 @@ def test_each_reason_is_given_once() -> None:
         "webs has no instance on n1, n2",
         "webs has no instance on n3",
     ]
-    assert [cause.text for answer in found[2:] for cause in answer.causes] == ["a rule keeps it off them", "n3 is off"]
+    assert [cause.text for answer in found[2:] for cause in answer.causes] == [
+        "a rule keeps it off each of them",
+        "n3 is off",
+    ]
 
 
 def test_few_instances_are_told_one_by_one() -> None:

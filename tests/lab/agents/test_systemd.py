@@ -72,7 +72,7 @@ def _active(host: Host, unit: str) -> bool:
 def test_the_node_is_a_service_that_notifies(host: Host) -> None:
     shown = host.run("systemctl", "show", "hashelld", "-p", "SubState,StatusText,WatchdogTimestampMonotonic").stdout
     values = dict(line.split("=", 1) for line in shown.splitlines())
-    assert values["SubState"] == "running" and "the ring answers" in values["StatusText"]
+    assert values["SubState"] == "running" and "membership is up" in values["StatusText"]
     assert int(values["WatchdogTimestampMonotonic"]) > 0
 
 
@@ -118,7 +118,7 @@ def test_the_bus_may_be_restarted(host: Host) -> None:
     ("fault", "repair", "cause"),
     [
         ("echo 'servre_tokens off;' >/etc/nginx/conf.d/x.conf", "rm /etc/nginx/conf.d/x.conf", "servre_tokens"),
-        ("mv /usr/sbin/nginx /root", "mv /root/nginx /usr/sbin", "Executable=/usr/sbin/nginx"),
+        ("mv /usr/sbin/nginx /root", "mv /root/nginx /usr/sbin", "/usr/sbin/nginx: No such file"),
         ("systemd-run -u squatter --socket-property=ListenStream=80 true", "systemctl stop squatter.socket", "in use"),
     ],
     ids=["typo", "missing-binary", "port-taken"],

@@ -24,7 +24,8 @@ class Incident:
     repair: str = "true"
     remedy: str = ""
     subject: str = "web-server"  #: the argument of `why`
-    is_latent: bool = False  #: nothing has failed yet, so only `cluster health` can name the cause
+    is_latent: bool = False  #: no operation fails, so `cluster health` has to inspect the other host
+    seconds: float = 45  #: the time within which the cause must be named
 
 
 def _hide(path: str) -> tuple[str, str]:
@@ -115,7 +116,7 @@ INCIDENTS = (
     Incident(
         "fence-password",
         "hashell -F resource param power-node2 set password wrong",
-        "power-node2.*(?i:credentials|password|login)",
+        "(?s)power-node2.*(?i:credentials|password|login)",
         "hashell -F resource param power-node2 set password secret",
         "resource cleanup power-node2",
         "power-node2",
@@ -161,13 +162,39 @@ INCIDENTS = (
         """printf '#!/bin/sh\\nexec /bin/date -d +1hour "$@"\\n' > /usr/local/bin/date; chmod +x /usr/local/bin/date""",
         "clock of node2.*ahead",
         "rm /usr/local/bin/date",
+        subject="node2",
         is_latent=True,
     ),
     Incident(
         "fence-network",
         "ip route add prohibit 192.0.2.201",
-        "node2 could not fence node1",
+        "power-node1.*192.0.2.201",
         "ip route del prohibit 192.0.2.201; hashell resource cleanup power-node1",
+        subject="power-node1",
+        seconds=100,  # the device is monitored once a minute
+    ),
+    _break_nginx(
+        "missing-environment", "/etc/shop.env: No such", *_override("[Service]\\nEnvironmentFile=/etc/shop.env")
+    ),
+    _break_nginx(
+        "failed-dependency",
+        "requires vault.service.*vault.token",
+        *_override("[Unit]\\nRequires=vault.service\\nAfter=vault.service"),
+    ),
+    Incident(
+        "read-only-data",
+        "mount -o remount,ro /srv/data",
+        "/srv/data.*read-only on node2",
+        remedy="resource restart data",
+        subject="data",
+        is_latent=True,
+    ),
+    Incident(
+        "full-data",
+        "fallocate -l 1G /srv/data/fill",
+        "/srv/data.*full on node2",
+        "rm /srv/data/fill",
+        subject="data",
         is_latent=True,
     ),
 )

@@ -41,6 +41,7 @@ def site(lab: None) -> Iterator[Website]:
         host.write(
             "/etc/systemd/system/docs.service", "[Service]\nExecStart=/usr/bin/python3 -m http.server -d /var/www\n"
         )
+        host.write("/etc/systemd/system/vault.service", "[Service]\nType=oneshot\nExecStart=/bin/cat /vault.token\n")
         host.run("sh", "-c", "mkdir -p /srv/data; systemctl daemon-reload; systemctl log-target journal")
     try:
         with site.shared_disk(DISK):
@@ -81,11 +82,8 @@ def expect(pattern: str, read: Callable[[], str], seconds: float = 45) -> str:
 
 
 def read_diagnosis(cause: str, subject: str) -> str:
-    """Return the first findings of `status`, with its warnings, and the first lines of `why` if needed."""
-    status = ask("status")
-    findings = "".join(re.findall(r"^(?:Needs Attention|Notices):\n((?: .*\n)+)", status, re.M))
-    lines = [*re.findall(r"(?im)^warning.*", status), *findings.splitlines()]
-    text = "\n".join(lines[:FIRST_LINES])
+    """Return the first lines of `status`, and those of `why` if needed."""
+    text = "\n".join(ask("status").splitlines()[:FIRST_LINES])
     return text if re.search(cause, text) else "\n".join([text, *ask("why", subject).splitlines()[:FIRST_LINES]])
 
 
@@ -101,11 +99,7 @@ def test_incident(site: Website, incident: Incident) -> None:
         print(NODE2.run("sh", "-c", incident.fault, timeout=200).stderr)
         if incident.name == "stop-timeout":  # the cause must outlive the node
             expect("OFFLINE", site.mon, 90)
-        diagnosis = (
-            ""
-            if incident.is_latent
-            else expect(incident.cause, lambda: read_diagnosis(incident.cause, incident.subject))
-        )
+        diagnosis = expect(incident.cause, lambda: read_diagnosis(incident.cause, incident.subject), incident.seconds)
         assert not re.search("exit-code 0|cable|internal error", diagnosis)
         problem = incident.cause if incident.is_latent else ""
         scope = () if incident.is_latent else ("--local", "--no-devices")
@@ -129,7 +123,8 @@ def test_power_loss(site: Website) -> None:
         host.kill()
     site.switch_on(NODE1)
     try:
-        expect("wait_for_all.*cluster unblock", lambda: read_diagnosis("wait_for_all", "web"), 90)
+        expect("wait_for_all", lambda: read_diagnosis("wait_for_all", "web"), 90)
+        expect("wait_for_all.*cluster unblock", lambda: ask("status"))
         expect("PROBLEM .*wait_for_all", lambda: ask("cluster", "health"))
         assert "newer data" in run(NODE1, "cluster", "unblock", "-y")
         NODE1.run("curl", "-sf", "http://192.0.2.100/", check=True)

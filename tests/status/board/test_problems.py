@@ -79,7 +79,7 @@ def test_of_a_failure_that_is_over_one_reads_that_the_service_runs() -> None:
 
 def test_a_remedy_is_called_as_it_is_where_it_is_read() -> None:
     board = snapshot_of(cluster(db_failed=True, lost=3), when=NOW).board
-    for called in (lambda command: f"`{command}`", lambda command: command.upper()):
+    for called in (lambda command: f"`{command}`", lambda command: f"hashell {command}"):
         told = [p.render_message(called) for p in problems_of(board)]
         assert any(text.endswith(f"; fix the cause, then run {called('resource cleanup db')}") for text in told)
         assert f"node3 is offline: {called('cluster start node3')} brings it back" in told

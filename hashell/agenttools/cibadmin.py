@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import copy
 import os
 import sys
 
 from lxml import etree
 
-from hashell.agenttools.cibaccess import open_cib
+from hashell.agenttools.cibaccess import CibAccess, open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xmlio import read_xml
-from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
+from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, rc_text, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
@@ -23,6 +24,7 @@ from hashell.stack.wire.cib.client import CibError
 #: Requests that are not called cib_COMMAND.
 _REQUESTS = {"patch": "cib_apply_diff", "delete-all": "cib_delete"}
 _NEED_FORCE = ("erase", "delete-all", "upgrade")
+_VALIDATED = ("create", "modify", "replace", "patch", "delete", "delete-all")
 _DEFAULT_TIMEOUT = 30.0
 
 
@@ -70,15 +72,14 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if given.command in _NEED_FORCE and not given.force:
         raise ToolError(f"--{given.command} cannot be undone; add --force to confirm it", ExitCode.UNSAFE)
     data = _read_input(given)
+    op = _REQUESTS.get(given.command, f"cib_{given.command}")
+    section = given.scope if given.xpath is None else given.xpath
+    options = _call_options(given)
     try:
         async with asyncio.timeout(given.timeout or _DEFAULT_TIMEOUT), open_cib(settings, "cibadmin") as cib:
-            output = await cib.call(
-                _REQUESTS.get(given.command, f"cib_{given.command}"),
-                section=given.scope if given.xpath is None else given.xpath,
-                data=data,
-                options=_call_options(given),
-                user=given.user,
-            )
+            if given.command in _VALIDATED and section != "status":
+                await _validate(cib, op, section, data, options)
+            output = await cib.call(op, section=section, data=data, options=options, user=given.user)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:
             print("Upgrade unnecessary: Schema is already the latest available")
@@ -89,6 +90,23 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if output is not None and given.command == "query":
         _print_matches(output, paths=given.node_path)
     return ExitCode.OK
+
+
+async def _validate(cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int) -> None:
+    """Raise ToolError if a request would violate the CIB's schema."""
+    # Imported late, because agents query far more often than they write.
+    from hashell.agenttools.validation import find_new_violations
+    from hashell.model.request.apply import CibRequest
+
+    try:
+        current = await query_all(cib)
+    except CibError as error:
+        if error.rc == Rc.EACCES:  # an ACL may allow creating an element although nothing is readable yet
+            return
+        raise
+    request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
+    if violations := find_new_violations(current, request):
+        raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
 
 
 def _read_input(given: argparse.Namespace) -> etree._Element | None:

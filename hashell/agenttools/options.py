@@ -35,6 +35,7 @@ class Options(argparse.ArgumentParser):
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
         self._value_options: dict[str, str] = {}  #: maps each name of an option that needs a value to its longest
+        self._alternatives: dict[str, str] = {}  #: maps an unsupported option to a shell command
         self.set_defaults(command=None, operand=None)
         if pacemaker:
             version = f"Pacemaker {PACEMAKER_VERSION}\nCompatible replacement from hashell {VERSION}"
@@ -49,7 +50,9 @@ class Options(argparse.ArgumentParser):
                 self.error(f"{word.partition('=')[0]!a} has control characters or invalid UTF-8")
         given, unknown = self.parse_known_args(joined)
         if unknown:
-            self.error(f"hashell's {self.prog} does not support {unknown[0]}")
+            alternative = self._alternatives.get(unknown[0].partition("=")[0])
+            advice = f" (see `hashell help {alternative}`)" if alternative else ""
+            self.error(f"hashell's {self.prog} does not support {unknown[0]}{advice}")
         return given
 
     def _join_values(self, words: Iterable[str]) -> Iterator[str]:
@@ -69,6 +72,10 @@ class Options(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         print(f"{self.prog}: {message}; `{self.prog} --help` lists the options", file=sys.stderr)
         raise SystemExit(int(ExitCode.USAGE))
+
+    def refer(self, *names: str, to: str) -> None:
+        """Name the shell command `to` in the error for these unsupported options."""
+        self._alternatives.update(dict.fromkeys(names, to))
 
     def switch(self, *names: str, text: str) -> None:
         """Add an option without a value."""

@@ -48,6 +48,10 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("-T", "--tag", text="label of the request in the history")
     options.switch("-q", "--quiet", text="show only the values")
     options.value("--output-as", text="text, or xml for --history", choices=("text", "xml"), default="text")
+    options.refer("-I", "--list-installed", to="ra list")
+    options.refer("-M", "--metadata", to="ra info")
+    options.refer("-R", "--register", to="configure primitive")
+    options.refer("-r", "--register-level", "-d", "--deregister-level", to="configure fencing_topology")
     given = options.parse(words)
     if not given.command or given.operand == "":
         options.error("a command such as --reboot NODE is required")

@@ -104,6 +104,51 @@ def test_invalid_or_unsupported_call_fails_and_changes_nothing(run: Run, call: s
     assert Path("cib.xml").read_text() == (DATA / "cib.xml").read_text()
 
 
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ("""-C -o constraints -X '<rsc_location id="l" rsc="ip" node="beta" score="1" rol="Promoted"/>'""", "rol "),
+        ("""-M -c -o constraints -X '<rsc_colocation id="c" rsc="ip" score="1"/>'""", "two resources"),
+        ("""-R -o constraints -X '<constraints><rsc_location id="l" rsc="ip"/></constraints>'""", 'id="l"'),
+        ("""-M -X '<primitive id="ip" is-managed="false"/>'""", "is-managed"),
+    ],
+)
+def test_schema_violation_is_rejected_with_its_cause(run: Run, change: str, cause: str) -> None:
+    code, _, errors = run(f"cibadmin {change}")
+    assert code == 78 and cause in errors
+    assert Path("cib.xml").read_text() == (DATA / "cib.xml").read_text()
+
+
+@pytest.mark.parametrize("role", ["Master", "Promoted"])
+def test_existing_violation_does_not_block_a_fence_peer_constraint(run: Run, role: str) -> None:
+    cib = etree.parse("cib.xml")
+    next(cib.iter("primitive")).set("misspelled", "1")
+    cib.write("cib.xml")
+    expression = '<expression id="e" attribute="#uname" operation="ne" value="beta"/>'
+    rule = f'<rule id="r" role="{role}" score="-INFINITY">{expression}</rule>'
+    assert run(f"""cibadmin -C -o constraints -X '<rsc_location id="l" rsc="ip">{rule}</rsc_location>'""")[0] == 0
+    assert run("""cibadmin -D -X '<rule id="r"/>'""")[0] == 78
+    assert run("""cibadmin -D -X '<rsc_location id="l"/>'""")[0] == 0
+
+
+def test_validation_can_be_disabled(run: Run) -> None:
+    assert run("""cibadmin -M -X '<cib validate-with="none"/>'""")[0] == 0
+    assert run("""cibadmin -M -X '<primitive id="ip" own="1"/>'""")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("call", "command"),
+    [
+        ("crm_resource -r ip --why", "why"),
+        ("crm_resource --list-agents=ocf", "ra list"),
+        ("stonith_admin -M -a x", "ra info"),
+    ],
+)
+def test_unsupported_option_names_the_shell_command(run: Run, call: str, command: str) -> None:
+    code, _, errors = run(call)
+    assert code == 64 and f"`hashell help {command}`" in errors
+
+
 def test_cluster_options_are_listed_with_their_defaults(run: Run) -> None:
     entries = run("crm_attribute --list-options=cluster")[1].split("\n\n")
     policy = next(entry for entry in entries if entry.startswith("  * no-quorum-policy:"))

@@ -51,6 +51,13 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("-T", "--timeout", text="time limit for --wait", type=duration)
     options.switch("-f", "--force", text="act on exactly this resource; with --move, also ban the current node")
     options.switch("-Q", "--quiet", text="show only the requested values")
+    options.refer("-Y", "--why", to="why")
+    options.refer("-a", "--constraints", "-A", "--stack", to="resource constraints")
+    options.refer("-D", "--delete", to="configure delete")
+    options.refer("--validate", to="ra validate")
+    options.refer("--list-standards", "--list-ocf-providers", to="ra classes")
+    options.refer("--list-agents", to="ra list")
+    options.refer("--show-metadata", to="ra info")
     options.set_defaults(command="list", tag="instance_attributes")
     given = options.parse(words)
     if not given.resource and given.command not in _RESOURCE_OPTIONAL:

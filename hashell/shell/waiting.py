@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
@@ -18,7 +19,6 @@ from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
 from hashell.status.fencingreasons import FencingReasons, diagnose_fencing
 
-DEFAULT_SECONDS = 300.0
 _POLL_SECONDS = 0.2
 #: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.
 _PENDING_SECONDS = 30.0
@@ -73,7 +73,7 @@ def wait_for_transition(
             session.note(f"  {words}")
 
     deadline, idle_since = time.monotonic() + seconds, None
-    while session.run(session.cluster().wait_idle(deadline - time.monotonic(), on_wait)):
+    while session.run(follow_transition(session.cluster(), deadline - time.monotonic(), on_state=on_wait)):
         cib = session.cib()
         _refuse_stalled_transition(cib)
         board, idle_since = session.board(), idle_since or time.monotonic()

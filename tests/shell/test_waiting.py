@@ -40,7 +40,9 @@ def wait(before: Board, *after: Board, goals: list[Goal] | None = None, failures
         is_file=False,
         board=lambda: next(boards),
         cib=lambda: Cib(root),
-        cluster=lambda: SimpleNamespace(cib=read, newest=read, wait_idle=lambda *_: idle, failures=failures or {}),
+        cluster=lambda: SimpleNamespace(
+            cib=read, newest=read, wait_idle=lambda *_: asyncio.sleep(0, idle), failures=failures or {}
+        ),
         run=lambda answer: asyncio.run(answer) if asyncio.iscoroutine(answer) else answer,
         note=print,
         tell=print,
@@ -87,5 +89,5 @@ def test_fencing_caused_by_the_change_fails(state: str, ended: int) -> None:
     failures = {("node2", "db"): (NOW + 1, etree.fromstring(stop))}
     assert wait(fine, after) == ExitCode.OK, "nothing had failed there"
     assert wait(after, after, failures=failures) == ExitCode.OK, "an earlier command caused it"
-    with pytest.raises(HashellError, match="stop of db failed on node2 .* fenced for that"):
+    with pytest.raises(HashellError, match="stop of db failed on node2 .* fenced as a result"):
         wait(fine, after, failures=failures)

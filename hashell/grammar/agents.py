@@ -152,7 +152,7 @@ def resolve_provider(agents: AgentDirectory, agent: str) -> str:
 
 def agent_attributes(spec: str) -> dict[str, str]:
     """Split `class:provider:type` into XML attributes. An omitted OCF provider is returned as ''."""
-    parts = spec.split(":")
+    parts = spec.replace("ocf::", "ocf:", 1).split(":")  # crm_mon before 2.1 printed two colons
     if len(parts) == 3:
         return {"class": parts[0], "provider": parts[1], "type": parts[2]}
     if len(parts) == 2:

@@ -94,9 +94,7 @@ class Configuration(Cib):
                 section = etree.Element(keyword)  # the set alone does not identify its section
                 section.append(whole)
                 whole = section
-            for pair in whole.iterfind(".//nvpair[@value]"):
-                if style.hides(pair.get("name", "")):
-                    pair.set("value", HIDDEN)
+            _redact(whole, style)
             lines = xml_text(whole)
             return " ".join(lines.split(" \\\n")) if one_line else "\n".join([*rendered.comments, lines])
         return rendered.one_line() if one_line else rendered.pretty()
@@ -171,9 +169,14 @@ class Configuration(Cib):
         style = self.style(reveal)
         return "\n".join(self.text_of(e, style, one_line) for e in self.sorted(chosen))
 
-    def show_xml(self, elements: list[Element] | None = None) -> Element:
-        """Return a <cib> that has only the given elements and the mandatory sections, and no status."""
+    def show_xml(self, elements: list[Element] | None = None, *, obscure: tuple[str, ...] = ()) -> Element:
+        """Return a <cib> that has only the given elements and the mandatory sections, and no status.
+
+        obscure: globs for the names whose values are redacted. None are by default, because the XML serves as a backup.
+        """
         out = copy.deepcopy(self.root)
+        if obscure:
+            _redact(out, Style(obscure=obscure))
         status = out.find("status")
         if status is not None:
             out.remove(status)
@@ -201,6 +204,12 @@ class Configuration(Cib):
 def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
     """Render the normalized copy `bare`, or the attached `element` for a fencing topology, which needs the nodes."""
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
+
+
+def _redact(element: Element, style: Style) -> None:
+    for pair in element.iterfind(".//nvpair[@value]"):
+        if style.hides(pair.get("name", "")):
+            pair.set("value", HIDDEN)
 
 
 def _attributes(element: Element, ignore_id: bool) -> dict[str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import count
 
 from lxml import etree
 
@@ -66,12 +67,12 @@ class IdStore:
             self._used.pop(inner.get("id", ""), None)
 
     def new(self, wanted: str) -> str:
-        """Allocate `wanted`, or if it is taken, the first free id from `wanted`-0 to `wanted`-98."""
+        """Allocate `wanted`, or if it is taken, the first free id among `wanted`-0, `wanted`-1 and so on."""
         wanted = wanted.replace("#", ".")
         candidate = wanted
         if self._taken(candidate):
-            free = (f"{wanted}-{n}" for n in range(99) if not self._taken(f"{wanted}-{n}"))
-            candidate = next(free, wanted)
+            free = (f"{wanted}-{n}" for n in count() if not self._taken(f"{wanted}-{n}"))
+            candidate = next(free)
         self._used[candidate] = None
         return candidate
 

@@ -18,7 +18,7 @@ from hashell.model.options.cluster import PROPERTIES
 Element = etree._Element
 
 _ROLE_ATTRIBUTES = ("role", "rsc-role", "with-rsc-role")
-_RENAMED_META = {"master-max": "promoted-max", "master-node-max": "promoted-node-max"}
+RENAMED_META = {"master-max": "promoted-max", "master-node-max": "promoted-node-max"}
 _RENAMED_PROPERTIES = {
     "crmd-finalization-timeout": "join-finalization-timeout",
     "crmd-integration-timeout": "join-integration-timeout",
@@ -38,6 +38,7 @@ _REMOVED_PROPERTIES = {
     "notification-recipient": "define an alert with this recipient instead",
     "remove-after-stop": "it has no replacement",
 }
+_OPERATION_REQUIRES = "operations/op/instance_attributes/nvpair[@name='requires'][@value]"
 _OLD_STACKS = ("heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman")
 
 
@@ -47,6 +48,7 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
     Call it inside `cib.attempt()`: a stored copy of a converted property is removed. Converting twice changes nothing.
     """
     converted = [replace(statement, element=deepcopy(statement.element)) for statement in statements]
+    given = {statement.id for statement in converted}
     for statement in list(converted):
         if statement.keyword == "property":
             for pair in statement.element.findall("nvpair[@name][@value]"):
@@ -58,7 +60,22 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
             _convert_limits(cib, statement)
         if not cib.has_legacy_roles:
             _convert_roles(cib, statement)
+        if statement.is_node and statement.element.get("type") == "normal" and cib.schema_version >= (2, 0):
+            statement.element.set("type", "member")
+            _note(cib, statement, "normal", "is converted to member")
+        if statement.keyword in ("primitive", "rsc_template"):
+            _convert_requires(cib, statement)
+        if statement.keyword == "location" and cib.schema_version >= (4, 0):
+            converted += _split_rules(cib, statement, given)
     return converted
+
+
+def resolve_meta_name(cib: Cib, resource: str, name: str) -> str:
+    """Return the current name of a renamed meta attribute, unless the schema or the resource still uses `name`."""
+    if name not in RENAMED_META or cib.schema_version < (3, 1):
+        return name
+    stored = cib.query.attributes(cib.resource(resource), "meta_attributes").source(name)
+    return RENAMED_META[name] if stored is None else name
 
 
 def preserve_stored(statement: Statement, stored: Element) -> Statement:
@@ -106,21 +123,78 @@ def _rename(cib: Cib, statement: Statement, pair: Element, name: str) -> None:
         _note(cib, statement, old, f"is converted to {name}")
 
 
-def _convert_master(cib: Cib, statement: Statement) -> None:
-    element = statement.element
-    statement.keyword = element.tag = "clone"
+def _set_meta(element: Element, name: str, value: str) -> None:
     block = next(filter(_is_unconditional, element.iterchildren("meta_attributes")), None)
     if block is None:
         block = etree.Element("meta_attributes")
         element.insert(0, block)
-    _set_pair(block, "promotable", "true")
+    _set_pair(block, name, value)
+
+
+def _convert_master(cib: Cib, statement: Statement) -> None:
+    statement.keyword = statement.element.tag = "clone"
+    _set_meta(statement.element, "promotable", "true")
     _note(cib, statement, "ms", "is converted to a clone with promotable=true")
+
+
+def _convert_requires(cib: Cib, statement: Statement) -> None:
+    """Move `requires` from a start or promote operation to the resource, and drop it from other operations."""
+    pairs = statement.element.findall(_OPERATION_REQUIRES)
+    stored = cib.find(statement.id) if pairs else None
+    if stored is not None and stored.find(_OPERATION_REQUIRES) is not None:
+        return  # the stored setting has no effect, and reloading it must not lift the need for fencing
+    moved = []
+    for pair in pairs:
+        block, operation, *_ = pair.iterancestors()
+        if not _is_unconditional(block):
+            continue
+        detach(pair if len(block) > 1 else block)
+        if operation.get("name") in ("start", "promote"):
+            moved.append(pair.get("value", ""))
+        else:
+            _note(cib, statement, "requires", f"is left out of the {operation.get('name')} operation")
+    if not moved:
+        return
+    if _find_pairs(statement.element.iterchildren("meta_attributes"), "requires"):
+        _note(cib, statement, "requires", "of an operation is left out, because meta requires overrides it")
+    elif len(set(moved)) > 1:
+        raise statement_error(statement, "start and promote differ in requires", "set one value with meta requires=")
+    else:
+        _set_meta(statement.element, "requires", moved[0])
+        _note(cib, statement, "requires", f"is converted to meta requires={moved[0]}")
+
+
+def _split_rules(cib: Cib, statement: Statement, given: set[str]) -> list[Statement]:
+    """Move each rule after the first into a location of its own, and return those. given: the ids in the input.
+
+    The new ids are fixed, so that loading a file again replaces the parts instead of doubling their scores.
+    """
+    parts = []
+    for number, rule in enumerate(statement.element.findall("rule")[1:], 2):
+        name, element = f"{statement.id}-part{number}", deepcopy(statement.element)
+        stored = cib.find(name)
+        if name in given or (stored is not None and _describe_target(stored) != _describe_target(element)):
+            message = f"cannot split the rules of {statement.id}, because the id {name} is in use"
+            raise statement_error(statement, message, "write one location for each rule")
+        element.set("id", name)
+        etree.strip_elements(element, "rule")
+        for members in element.iterchildren("resource_set"):
+            members.attrib.pop("id", "")
+        element.append(rule)
+        parts.append(replace(statement, id=name, element=element, comments=[], warnings=[], is_derived=True))
+        _note(cib, statement, f"rule {number}", f"is converted to location {name}")
+    return parts
+
+
+def _describe_target(constraint: Element) -> tuple[object, ...]:
+    members = [member.get("id") for member in constraint.iter("resource_ref")]
+    return constraint.tag, constraint.get("rsc"), constraint.get("rsc-pattern"), members
 
 
 def _convert_limits(cib: Cib, statement: Statement) -> None:
     for block in statement.element.iter("meta_attributes"):
         for pair in block.findall("nvpair"):
-            name = _RENAMED_META.get(pair.get("name", "").replace("_", "-"))
+            name = RENAMED_META.get(pair.get("name", "").replace("_", "-"))
             if name and _read_pair(pair) not in statement.preserved:
                 _rename(cib, statement, pair, name)
     for container in statement.element.iterchildren("docker", "podman") if cib.schema_version >= (4, 0) else ():

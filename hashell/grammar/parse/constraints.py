@@ -169,7 +169,7 @@ def _colocation(text: str, loc: int, tokens: Any) -> Elem:
     name, score = score_attribute(marks["score"])
     element = Elem("rsc_colocation", {"id": marks["name"], name: score})
     if tail is not None:
-        element.attrs["node-attribute"] = tail.text.split("=", 1)[1].lower()
+        element.attrs["node-attribute"] = tail.text.split("=", 1)[1]
     if _is_simple(words, 2):
         element.attrs.update(_simple_attrs(text, words, ("rsc", "with-rsc"), "role"))
     else:
@@ -199,7 +199,7 @@ def _order_kind(text: str, loc: int, word_: str) -> str:
         if word_.lower() == kind.lower():
             return kind
     name, score = score_attribute(word_)
-    if name != "score" or word_.lower() == "advisory":
+    if name != "score":
         raise fail(text, loc, f"Mandatory, Optional, Serialize or a score instead of '{word_}'")
     return "Optional" if score == "0" else "Mandatory"
 

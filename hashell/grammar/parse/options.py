@@ -23,6 +23,8 @@ from hashell.grammar.parse.terminals import (
 )
 from hashell.grammar.tree import Elem
 
+_MAX_FENCING_INDEX = 9
+
 
 def _node(tokens: Any) -> Elem:
     marks, elements = split_marks(tokens)
@@ -39,7 +41,9 @@ def _node(tokens: Any) -> Elem:
 def node() -> Parser:
     one_rule = rule()
     number = word(rf"[^{SEP}:=$]+:", "ID:").set_parse_action(lambda t: Mark("id", t[0][:-1]))
-    name = mark("uname", word(rf"[A-Za-z0-9_#$-][^{SEP}:=]*(?::(?:member|remote))?", "a node name[:member|:remote]"))
+    name = mark(
+        "uname", word(rf"[A-Za-z0-9_#$-][^{SEP}:=]*(?::(?:member|remote|normal))?", "a node name[:member|:remote]")
+    )
     sets = keyword_set("attributes", "instance_attributes", one_rule) | keyword_set(
         "utilization", "utilization", one_rule
     )
@@ -106,7 +110,19 @@ def _topology(text: str, loc: int, tokens: Any) -> Elem:
         else:
             level = {**attrs, **level}
         element.children.append(Elem("fencing-level", level))
+    if max(counts.values(), default=0) > _MAX_FENCING_INDEX:
+        _number_by_value(element.children)
     return element
+
+
+def _number_by_value(levels: list[Elem]) -> None:
+    """Number the levels of each attribute value from 1. crmsh counts across values, which soon exhausts the range."""
+    counts: dict[tuple[str, str], int] = {}
+    for level in levels:
+        if "target-attribute" in level.attrs:
+            key = level.attrs["target-attribute"], level.attrs["target-value"]
+            counts[key] = counts.get(key, 0) + 1
+            level.attrs["index"] = str(counts[key])
 
 
 def fencing_topology() -> Parser:

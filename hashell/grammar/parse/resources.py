@@ -33,16 +33,13 @@ _AGENT = "an agent ([class:[provider:]]type) or @template"
 _BODY = "params, meta, utilization, operations, op or the end of the statement"
 
 
-def _op(text: str, loc: int, tokens: Any) -> Elem:
+def _op(tokens: Any) -> Elem:
     element = Elem("op", {"name": tokens[0].value})
     implicit = Elem("instance_attributes")
     for token in tokens[1:]:
         if token.tag != "nvpair":
             element.children.append(token)
         elif token.attrs.get("name") in OP_ATTRIBUTES and "id-ref" not in token.attrs and "id" not in token.attrs:
-            if implicit.children:
-                name = token.attrs["name"]
-                raise fail(text, loc, f"{name}= before the operation's own parameters")
             element.attrs[token.attrs["name"]] = token.attrs.get("value", "")
         else:
             implicit.children.append(token)
@@ -119,9 +116,8 @@ def _resource(tag: str) -> Any:
 
 
 def _agent() -> Parser:
-    return mark(
-        "agent", word(rf"[^{SEP}@$=:]+(?::[^{SEP}=:]+){{0,2}}", "an agent ([class:[provider:]]type) or @template")
-    )
+    part = rf"[^{SEP}=:]+"
+    return mark("agent", word(rf"(?:ocf::{part}:{part}|[^{SEP}@$=:]+(?::{part}){{0,2}})", _AGENT))
 
 
 def primitive() -> Parser:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 _BARE = re.compile(r"[\w.-]+\Z")
+_ESCAPE = re.compile(r'\\(?:[\\"]|\Z)')
 
 
 def quote(value: str) -> str:
@@ -15,6 +16,9 @@ def quote(value: str) -> str:
 
 
 def always_quote(value: str) -> str:
+    """Return the value in double quotes. Backslashes stay single, as in crmsh, unless one would act as an escape."""
+    if _ESCAPE.search(value):
+        value = value.replace("\\", "\\\\")
     return '"' + value.replace('"', '\\"') + '"'
 
 

@@ -100,6 +100,12 @@ class Cluster(ABC):
         for caveat in caveats:
             self.on_caveat(caveat)
 
+    async def check_stored(self) -> None:  # noqa: B027  # a file holds nothing in memory
+        """Report a caveat if too few nodes could store the current configuration.
+
+        A request that changes nothing needs this, because it may repeat a change that is still only in memory.
+        """
+
     async def lacks_quorum(self) -> bool:
         """Return whether a change would now be made in a partition without quorum."""
         return False

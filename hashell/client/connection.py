@@ -125,6 +125,14 @@ class Connection:
         for caveat in caveats:
             self._tell(caveat)
 
+    def check_stored(self) -> None:
+        """Call `Cluster.check_stored`, unless the cluster is stopped and so holds nothing in memory."""
+        try:
+            cluster = self.cluster()
+        except HashellError:
+            return
+        self.result_of(cluster.check_stored())
+
     def approve_change(self) -> None:
         """Call `before_change` unless it has already approved a change over this connection."""
         if not self._is_approved:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.model.diagnostics import Diagnostic, Severity
@@ -62,6 +62,14 @@ class ConfigurationDiscarded(Diagnostic):
     path: str
     says = "changes made while {node} was cut off were discarded; its previous configuration is in {path}"
     helps = "repeat the changes that are still needed, then remove that file on {node}"
+
+
+def find_storage_failure(reports: Sequence[StorageReport], nodes: int) -> ChangeNotStored | None:
+    """Return an error if failing disks leave fewer copies than a majority of the `nodes` configured nodes."""
+    causes = [f"{report.node}: {report.error}" for report in reports if report.error]
+    if causes and len(reports) - len(causes) <= nodes // 2:
+        return ChangeNotStored(cause="; ".join(causes))
+    return None
 
 
 def describe_storage_problems(reports: Iterable[StorageReport]) -> list[Diagnostic]:

@@ -20,7 +20,7 @@ from hashell.client.cibcommands import CibCommand, cib_commands, is_acl_filtered
 from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
 from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
-from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed
+from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
 from hashell.client.fencetest import FenceTest, ask_device
 from hashell.client.fencing import FencingEvent
 from hashell.client.peer_fallback import wait_for_fencing_result
@@ -133,6 +133,7 @@ class LiveCluster(Cluster):
                 raise HashellError(Conflict(expected=str(expected), found=str(found)))
             patch = _build_patch(current, new)
             if patch is None:
+                await self.check_stored()
                 return
             try:
                 async with self._errors("the CIB manager", 120):
@@ -244,6 +245,17 @@ class LiveCluster(Cluster):
             self._caveats.append(ChangeNotStored(cause=reply.caveat))
         else:
             self._caveats.append(ChangeUnconfirmed(cause=reply.caveat))
+
+    async def check_stored(self) -> None:
+        reports = await self.storage_reports()
+        if not any(report.error for report in reports):
+            return
+        own = await self._storage_report(None)
+        if own is not None and not own.is_quorate:
+            reports = [own]  # without quorum, a commit too needs only the local disk
+        nodes = sum(node.get("type") != "remote" for node in (await self.cib()).iterfind("configuration/nodes/node"))
+        if failure := find_storage_failure(reports, nodes):
+            self.on_caveat(failure)
 
     async def lacks_quorum(self) -> bool:
         if report := await self._storage_report(None):

@@ -9,15 +9,17 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from hashell.client.durability import ChangeNotStored
+from hashell.client.durability import ChangeNotStored, find_storage_failure
 from hashell.client.live import LiveCluster
 from hashell.client.source import LiveSource
+from hashell.grammar.lines import logical_lines
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
-from hashell.shell.execute import run_reporting_errors
+from hashell.shell.execute import run_line, run_reporting_errors
 from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory
+from hashell.stack.wire.cib.storagereport import StorageReport
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
@@ -87,3 +89,24 @@ async def test_unstored_change_raises_but_counts_as_made(cluster):
     with pytest.raises(HashellError) as raised:
         await cluster.change(adding("a"))
     assert isinstance(raised.value.diagnostics[0], ChangeNotStored) and cluster.change_count == 1
+
+
+@pytest.mark.usefixtures("full_disk")
+@pytest.mark.parametrize("line", ["resource stop a", "configure property stonith-enabled=false"])
+async def test_repeating_an_unstored_change_fails_again(cluster, line):
+    await run_two_steps(cluster)
+    session = Session()
+    session.connection.place = lambda: cluster.source
+    lines = logical_lines(f"{line}\n{line}\nconfigure commit\nconfigure show")
+    codes = [await asyncio.to_thread(run_line, session, each) for each in lines]
+    session.close()
+    assert codes == [ExitCode.CANTCREAT] * 3 + [ExitCode.OK]
+
+
+@pytest.mark.parametrize(
+    ("working", "failing", "nodes", "is_stored"),
+    [(2, 1, 3, True), (1, 2, 3, False), (1, 1, 2, False), (2, 1, 5, False), (1, 0, 3, True), (0, 0, 3, True)],
+)
+def test_a_majority_of_working_disks_is_enough(working, failing, nodes, is_stored):
+    reports = [StorageReport("a")] * working + [StorageReport("b", "disk full")] * failing
+    assert (find_storage_failure(reports, nodes) is None) == is_stored

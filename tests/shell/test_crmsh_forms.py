@@ -257,3 +257,34 @@ def test_a_typing_error_is_never_carried_out(hashell: Hashell, cib_file: Path, w
 @pytest.mark.parametrize("words", ["resource stt a", "configure dlt a", "rseource status a", "nosuch"])
 def test_what_could_mean_several_things_is_refused(hashell: Hashell, words: str) -> None:
     assert hashell(*words.split()).code == 1
+
+
+def test_xml_is_redacted_only_on_demand(hashell: Hashell) -> None:
+    hashell("resource", "param", "a", "set", "passwd", "sesame")
+    for words in (["a"], []):
+        shown = hashell("configure", "show", "xml", *words, "obscure:fak*").out
+        assert '"******"' in shown and '"one"' not in shown and "sesame" not in shown
+    assert "sesame" in hashell("configure", "show", "xml").out
+
+
+def test_a_node_attribute_keeps_its_case(hashell: Hashell, cib_file: Path) -> None:
+    hashell("configure", stdin="colocation c inf: a web node-attribute=RackID")
+    assert 'node-attribute="RackID"' in cib_file.read_text()
+
+
+@pytest.mark.parametrize(("target", "count"), [("pattern:host", 110), ("attr:rack=", 10)])
+def test_a_fencing_topology_may_have_many_targets(hashell: Hashell, cib_file: Path, target: str, count: int) -> None:
+    levels = " ".join(f"{target}{number} f" for number in range(count))
+    result = hashell("configure", stdin=f"primitive f stonith:fence_dummy\nfencing_topology {levels}")
+    assert result.code == 0 and cib_file.read_text().count('index="1"') == count, result
+
+
+def test_resetting_options_from_the_command_line_lasts(hashell: Hashell) -> None:
+    hashell("options", "editor", "joe")
+    assert "joe" in hashell("options", "show").out
+    hashell("options", "reset")
+    assert "joe" not in hashell("options", "show").out
+
+
+def test_operations_refuses_unknown_names_in_a_file(hashell: Hashell) -> None:
+    assert [hashell("resource", "operations", *names.split()).code for names in ("a node1", "z", "a z")] == [0, 1, 1]

@@ -300,6 +300,36 @@ def test_a_site_has_the_name_of_its_ring() -> None:
     assert refused.code == 1 and f"is named '{name}'" in refused.err
 
 
+def test_yes_does_not_reopen_an_invalid_corosync_edit(monkeypatch: pytest.MonkeyPatch) -> None:
+    edits = ["totem {\n"]
+    monkeypatch.setenv("EDITOR", "true")
+    monkeypatch.setattr(
+        "hashell.shell.session.Session.terminal", property(lambda _: True, lambda *_: None), raising=False
+    )
+    monkeypatch.setattr(
+        "hashell.shell.commands.configure.editing.run_editor", lambda _, path: Path(path).write_text(edits.pop())
+    )
+    before = run("corosync", "show").out
+    refused = run("-y", "corosync", "edit")
+    assert refused.code not in (0, 70) and not edits, refused
+    assert run("corosync", "show").out == before
+
+
+def test_deleting_one_fail_count_keeps_the_others() -> None:
+    node = other("p")
+    for verb, arguments, total in (
+        ("set", "1 monitor 7s", 1),
+        ("set", "2 monitor 8s", 3),
+        ("set", "4 start", 7),
+        ("delete", "monitor 7s", 6),
+        ("delete", "monitor", 4),
+        ("delete", "start", 0),
+    ):
+        assert run("resource", "failcount", "p", verb, node, *arguments.split()).code == 0
+        assert run("cluster", "wait_for_startup", "60").code == 0
+        assert f"value={total}" in run("resource", "failcount", "p", "show", node).out
+
+
 def test_failcount_is_one_of_the_operation() -> None:
     node = "node1" if other("p") == "node2" else "node2"
     assert run("resource", "failcount", "p", "set", node, "7").code == 0

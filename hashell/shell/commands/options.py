@@ -57,4 +57,7 @@ def save(session: Session, words: list[str]) -> None:
 def reset(session: Session, words: list[str]) -> None:
     session.preferences.values.clear()
     session.apply_preferences()
+    if session.one_line:
+        save(session, [])
+        return
     session.note("all options were reset to their defaults; `options save` makes that permanent")

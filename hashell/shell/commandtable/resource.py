@@ -131,9 +131,10 @@ def resource_level() -> Level:
         Command("failcount", "resource.control:failcount", "show, set or delete a resource's fail count on a node",
                 (_RSC, _VERB, Argument("NODE", "nodes"), _VALUE, Argument("OPERATION", optional=True),
                  Argument("INTERVAL", optional=True)),
-                "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE\nfailcount RESOURCE set NODE VALUE "
-                "[OPERATION [INTERVAL]]\n\nOPERATION defaults to monitor. Setting 0 without OPERATION clears the "
-                "counts of all operations.", example="failcount web show node1", crmsh="same"),
+                "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE [OPERATION [INTERVAL]]\n"
+                "failcount RESOURCE set NODE VALUE "
+                "[OPERATION [INTERVAL]]\n\nFor set, OPERATION defaults to monitor. Without OPERATION, delete and\n"
+                "setting 0 clear the counts of all operations.", example="failcount web show node1", crmsh="same"),
         Command("secret", "resource.secret:secret", "keep a parameter out of the CIB",
                 (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
                  Argument("VALUE", optional=True, repeat=True)),

@@ -91,3 +91,59 @@ def test_stored_old_forms_are_schema_faults_only_in_new_schemas(hashell: Hashell
     cib_file.write_text(cib_file.read_text().replace("-3.0", "-4.0"))
     errors = hashell("configure", "verify").err
     assert "master resources are not part" in errors and "role Master is not part" in errors
+
+
+DUMMY = "primitive a ocf:pacemaker:Dummy"
+TWO_RULES = "rule 5: #uname eq node1 rule -inf: not_defined pingd"
+
+
+@pytest.mark.parametrize(
+    ("old", "current"),
+    [
+        ("node node1:normal", "node node1"),
+        ("primitive a ocf::pacemaker:Dummy", DUMMY),
+        (f"{DUMMY} op monitor depth=0 interval=10", f"{DUMMY} op monitor interval=10 depth=0"),
+        (f"{DUMMY} op start requires=quorum timeout=30", f"{DUMMY} meta requires=quorum op start timeout=30"),
+        (f"{DUMMY} op stop requires=nothing", f"{DUMMY} op stop"),
+        (f"{DUMMY} meta requires=quorum op start requires=nothing", f"{DUMMY} meta requires=quorum op start"),
+        ("order o advisory: b c", "order o Optional: b c"),
+        (
+            f"location l {{ b c }} {TWO_RULES}",
+            "location l { b c } rule 5: #uname eq node1\nlocation l-part2 { b c } rule -inf: not_defined pingd",
+        ),
+    ],
+)
+def test_an_old_form_equals_the_current_one_even_if_reloaded(
+    hashell: Hashell, cib_file: Path, old: str, current: str
+) -> None:
+    def load(text: str, method: str) -> str:
+        others = "property stonith-enabled=false\nprimitive b ocf:pacemaker:Dummy\nprimitive c ocf:pacemaker:Dummy\n"
+        result = hashell("configure", "load", method, "-", stdin=others + text)
+        assert result.code == 0, result
+        return hashell("configure", "show").out
+
+    expected = load(current, "push")
+    cib_file.write_text(CIB)
+    assert load(old, "push") == load(old, "update") == expected
+
+
+def test_splitting_a_location_replaces_no_other_constraint(hashell: Hashell) -> None:
+    other, split = "location l-part2 /b/ 1: node1\n", f"{DUMMY}\nlocation l a {TWO_RULES}"
+    assert "l-part2 is in use" in hashell("configure", "load", "update", "-", stdin=other + split).err
+    assert hashell("configure", stdin=other).code == 0
+    assert "l-part2 is in use" in hashell("configure", "load", "update", "-", stdin=split).err
+
+
+def test_reloading_does_not_activate_a_stored_requires(hashell: Hashell, cib_file: Path) -> None:
+    hashell("configure", stdin=f"{DUMMY} op start fake=nothing")
+    cib_file.write_text(cib_file.read_text().replace("fake", "requires"))
+    shown = hashell("configure", "show").out
+    assert "requires=nothing" in shown and hashell("configure", "load", "push", "-", stdin=shown).code == 0
+    assert hashell("configure", "show").out == shown
+
+
+def test_resource_meta_accepts_former_names(hashell: Hashell, cib_file: Path) -> None:
+    hashell("configure", stdin=OLD)
+    hashell("resource", "meta", "db-set", "set", "master-max", "2")
+    assert read_pairs(cib_file, "clone")["promoted-max"] == "2" and "master-max" not in cib_file.read_text()
+    assert hashell("resource", "meta", "db-set", "show", "master-max").out == "2\n"

@@ -94,8 +94,8 @@ def edit(session: Session, words: list[str]) -> None:
         try:
             conffile.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
         except HashellError as error:
-            if not session.terminal:
-                raise
+            if not session.terminal or session.has_agreed:
+                raise  # -y and -F would answer the prompt below with yes forever
             session.tell(*error.diagnostics)
             if not session.ask("Edit or discard changes (yes to edit, no to discard)?"):
                 return

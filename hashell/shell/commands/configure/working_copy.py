@@ -39,7 +39,8 @@ def show(session: Session, words: list[str]) -> None:
             return
         elements = select(space.config, specs, space.original)
         if as_xml:
-            session.out('<?xml version="1.0" ?>\n' + pretty(space.config.show_xml(elements)).rstrip("\n"))
+            document = space.config.show_xml(elements, obscure=space.config.obscure if hidden else ())
+            session.out('<?xml version="1.0" ?>\n' + pretty(document).rstrip("\n"))
             return
         text = space.config.show(elements)
     finally:
@@ -259,6 +260,7 @@ def commit(session: Session, words: Arguments) -> None:
     if not space.pending:
         _expect_loaded(session)
         space.loaded.clear()
+        session.connection.check_stored()
         session.note("apparently there is nothing to commit")
         session.note("try changing something first")
         return
@@ -293,6 +295,8 @@ def leave(session: Session) -> bool:
     if not session.pending:
         if session.working_copy is not None and not session.working_copy.only_planned:
             _expect_loaded(session)
+            if session.workspace.config.root is not session.workspace.original.root:  # edited, but to no effect
+                session.connection.check_stored()
         session.drop_workspace()
         return True
     if session.interactive:

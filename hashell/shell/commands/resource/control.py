@@ -149,10 +149,12 @@ def untrace(session: Session, words: list[str]) -> None:
 
 
 def _check_known(session: Session, names: list[str]) -> None:
+    if not session.is_file:  # a CIB file reports unsupported operations itself
+        _require_known(session.cib(), names)
+
+
+def _require_known(cib: Cib, names: list[str]) -> None:
     """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
-    if session.is_file:
-        return  # a CIB file reports unsupported operations itself
-    cib = session.cib()
     ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
     if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
         cib.resource(names[0])
@@ -218,9 +220,9 @@ def constraints(session: Session, words: list[str]) -> None:
 def operations(session: Session, words: list[str]) -> None:
     from hashell.status.history.operationtext import operation_lines
 
-    _check_known(session, words)
-    cib = session.cib().root
-    for line in operation_lines(cib, *words[:2]):
+    cib = session.cib()
+    _require_known(cib, words)
+    for line in operation_lines(cib.root, *words[:2]):
         session.out(line)
 
 
@@ -230,14 +232,14 @@ def failcount(session: Session, words: list[str]) -> None:
     from hashell.status.history.operationtext import failcount_of, failcounts
 
     name, verb, node = words[0], words[1], words[2]
-    usage = "failcount RESOURCE show|delete NODE | set NODE VALUE [OPERATION [INTERVAL]]"
+    usage = "failcount RESOURCE show NODE | delete NODE [OPERATION [INTERVAL]] | set NODE VALUE [OPERATION [INTERVAL]]"
     cib = session.cib()
     element = cib.resource(name)
     cib.node(node)
     if verb == "show" and len(words) == 3:
         session.out(f"scope=status  name=fail-count-{name} value={failcount_of(cib.root, name, node)}")
     elif verb == "delete":
-        session.run(session.cluster().cleanup(name, node, *words[4:6]))
+        _delete_failcount(session, cib, name, node, words[3:])
     elif verb == "set" and len(words) > 3:
         if words[3] != "INFINITY" and not words[3].isdigit():
             raise failed(
@@ -257,9 +259,29 @@ def failcount(session: Session, words: list[str]) -> None:
     else:
         raise HashellError(
             WrongArguments(
-                command="resource.failcount", usage=usage, problem=f"'{verb}' is not show, delete, or set with a value"
+                command="resource.failcount", usage=usage, problem=f"invalid arguments '{' '.join(words[1:])}'"
             )
         )
+
+
+def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: list[str]) -> None:
+    """Clear all failures of a resource on a node, or only the counts selected by `[OPERATION [INTERVAL]]`."""
+    from hashell.model.values.durations import milliseconds
+    from hashell.status.history.operationtext import failcounts
+
+    if words and (words[0].isdigit() or words[0] == "INFINITY"):
+        words = words[1:]  # the VALUE of `set` is tolerated here
+    if not words:
+        session.run(session.cluster().cleanup(name, node))
+        return
+    wanted = milliseconds(words[1]) if words[1:] else None
+    if words[1:] and wanted is None:
+        raise failed(f"'{words[1]}' is not an interval", "expected a duration such as 10s", reason="invalid-value")
+    for member in [each.get("id", "") for each in cib.resource(name).iter("primitive")]:
+        for counted in failcounts(cib.root, member, node):
+            operation, _, interval = counted.partition("#")[2].rpartition("_")
+            if operation == words[0] and (wanted is None or str(wanted) == interval):
+                session.run(session.cluster().cleanup(member, node, operation, f"{interval}ms"))
 
 
 def scores(session: Session, words: list[str]) -> None:
@@ -315,7 +337,13 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
 
 
 def meta(session: Session, words: list[str]) -> None:
-    _attribute(session, "meta_attributes", "meta", words)
+    from hashell.grammar.edit.legacy import RENAMED_META, resolve_meta_name
+
+    resource, verb, typed, *value = words
+    name = resolve_meta_name(Cib(session.connection.read_cib()), resource, typed) if typed in RENAMED_META else typed
+    if name != typed and verb != "show":
+        session.note(f"{resource}: {typed} is converted to {name}")
+    _attribute(session, "meta_attributes", "meta", [resource, verb, name, *value])
 
 
 def param(session: Session, words: list[str]) -> None:

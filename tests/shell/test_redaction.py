@@ -12,11 +12,11 @@ from tests.hashellcommand import Hashell
 
 
 @pytest.mark.parametrize("value", ["Hush'a\"Hush\\", "Hush\nHush", "Hush>\r\n<Hush"])
-def test_the_xml_fallback_is_redacted_and_round_trips(hashell: Hashell, value: str) -> None:
+def test_a_value_that_needs_escapes_or_xml_is_redacted_and_round_trips(hashell: Hashell, value: str) -> None:
     hashell("-F", "configure", "primitive", "db", "ocf:pacemaker:Dummy")
     assert hashell("resource", "param", "db", "set", "passwd", value).code == 0
     shown = hashell("configure", "show", "db").out
-    assert shown.startswith("xml ") and "******" in shown and "Hush" not in shown
+    assert shown.startswith("xml " if "\n" in value else "primitive ") and "******" in shown and "Hush" not in shown
     assert "Hush" in hashell("configure", "show", "xml", "db").out
     hashell("configure", "save", "saved.crm")
     hashell("resource", "param", "db", "set", "passwd", "Hush\nother")

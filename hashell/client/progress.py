@@ -42,7 +42,7 @@ async def follow_transition(
             if on_operations:
                 on_operations(describe_pending_operations(cib))
             began = time.process_time()
-            if until and await asyncio.to_thread(until, cib):
+            if until is not None and await asyncio.to_thread(until, cib):
                 return True
             pause = max(POLL_SECONDS, 2 * (time.process_time() - began))  # a large CIB must not occupy a whole core
         return await idle

@@ -305,14 +305,14 @@ async def test_a_refused_action_says_why_and_cannot_be_taken_back() -> None:
 
 async def test_a_problem_is_shown_whole_and_ended_by_the_key_that_it_names() -> None:
     stage = Stage(cluster(db_failed=True))
-    async with stage.open(size=(150, 34)) as (app, pilot):
+    async with stage.open(size=(170, 34)) as (app, pilot):
         await press(pilot, "2")
         grid = app.grid()
         assert "the database is gone); fix the cause, then use key c on db" in grid.render_line(1).text
         assert "db prefers node2 (cli-prefer-db): key u on db removes the constraint" in grid.render_line(2).text
         await press(pilot, "c", "y", "down", "u", "y")
         await until(pilot, lambda: stage.operator.actions == [Action("cleanup", "db"), Action("clear", "db")])
-    async with stage.open(size=(150, 34), read_only=True) as (app, pilot):
+    async with stage.open(size=(170, 34), read_only=True) as (app, pilot):
         await press(pilot, "2")
         assert "`resource cleanup db`" in app.grid().render_line(1).text
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, closing
@@ -97,6 +98,10 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         (target / "failure.log").write_text(report.longreprtext)
         cache.close()
         report.sections.append(("guest logs", str(target)))
+        for console in sorted(target.glob("*.console.log")):
+            # Otherwise a panic shows up only as an SSH timeout or an unexpected fencing.
+            if panic := re.search(r"Kernel panic(.*\n){1,30}", console.read_text(errors="replace")):
+                report.sections.append((f"kernel panic in {console.name}", panic[0]))
     return report
 
 

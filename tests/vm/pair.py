@@ -88,6 +88,10 @@ class Pair(Guests):
             self._follow_logs(node)
         self._victims -= set(nodes)
 
+    def power_off(self, *nodes: str) -> None:
+        """Cut the power of guests at the same time."""
+        _run_concurrently(partial(self.inject, "kill"), nodes)
+
     def succeeds(self, command: str, node: str) -> bool:
         """Return whether a shell command exits with 0 on a node."""
         return self.lab.run(self.guests[node], f"if {command}; then echo yes; fi").endswith("yes\n")
@@ -106,6 +110,11 @@ class Pair(Guests):
             self.wait_for(self.workload.is_ready, node)
         self.wait_for("! grep -q drbd-fence-by-handler /var/lib/pacemaker/cib/cib.xml", "node1")
         self.wait_until_idle()
+
+    def find_health_alarms(self, node: str) -> str:
+        """Return the output of `cluster health` on a node if the command fails, or else ""."""
+        report = self.run("hashell cluster health 2>&1 && echo healthy || echo exit status $?", node)
+        return "" if report.endswith("\nhealthy\n") else report
 
     def list_fenced(self) -> list[str]:
         """Return the target of every request that has reached the power switch."""

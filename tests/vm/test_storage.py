@@ -15,7 +15,7 @@ COMMON = (Trial.switch_over, Trial.lose_power, Trial.rejoin, Trial.partition, Tr
 CASES = {
     "drbd": (DRBD, (Trial.cut_replication, *COMMON)),
     "nfs": (NFS, COMMON),
-    "gfs2": (GFS2, (*COMMON, Trial.confirm_fencing, Trial.rejoin, Trial.kill_dlm, Trial.rejoin)),
+    "gfs2": (GFS2, (Trial.lose_all_power, *COMMON, Trial.confirm_fencing, Trial.rejoin, Trial.kill_dlm, Trial.rejoin)),
 }
 
 
@@ -24,10 +24,12 @@ CASES = {
 def test_recipe_survives_faults(clusters, record_property, case):
     workload, faults = CASES[case]
     pair = clusters.create_pair(workload)
+    alarms = pair.find_health_alarms("node1")
     with open_trial(pair) as trial:
         for fault in faults * ROUNDS:
             pause = trial.apply(fault)
             record_property("failover", f"{case}-{fault.__name__}: writes paused for {pause:.0f} s")
+    alarms += pair.find_health_alarms("node2")
 
     for node in NODES:
         assert pair.succeeds("pgrep -x hashelld-member", node)
@@ -38,6 +40,8 @@ def test_recipe_survives_faults(clusters, record_property, case):
     pair.run("hashell -y cluster stop --all")
     for node in NODES:
         pair.run(workload.fsck, node)
+    # Asserted last, so that a false alarm does not hide the verdict on the data.
+    assert not alarms, f"`cluster health` failed on a healthy cluster:\n{alarms}"
 
 
 @pytest.mark.smoke

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 import socket
 import time
 from collections.abc import Callable, Iterator
@@ -76,6 +77,17 @@ class Trial:
             self.pair.inject("kill", node)
         self.pair.power_on(*NODES)
         self.pair.wait_until_redundant()
+        self._wait_for_writes()
+
+    def lose_all_power(self) -> None:
+        """Cut the power of both hosts right after a configuration commit, which must survive like any write."""
+        value = secrets.token_hex(8)
+        self.pair.run(f"hashell node attribute node1 set marker {value}")
+        self.pair.power_off(*NODES)
+        self.pair.power_on(*NODES)
+        self.pair.wait_until_redundant()
+        for node in NODES:
+            assert value in self.pair.run("cibadmin -Q -o nodes", node), "an acknowledged commit was lost"
         self._wait_for_writes()
 
     def cut_replication(self) -> None:

@@ -112,10 +112,11 @@ def completion(folder: Path, runs: int) -> None:
     """Print what a menu takes with a thousand resources, and the hidden command as a cold process."""
     cold = statistics.median(ours(folder, ("_complete", "hashell resource move r5"), "r1000.xml") for _ in range(runs))
     script = (
-        "import sys, time; from hashell.authoring.completion_cache import Knowledge\n"
+        "import sys, time; from hashell.authoring.completion_cache import CompletionCache\n"
         "from hashell.shell.commandtable.root import root_level; from hashell.shell.completion import complete\n"
         "from hashell.shell.promptreader import PromptReader; from hashell.shell.session import Options, Session\n"
-        "s = Session(Options()); r = PromptReader(s); k = Knowledge(lambda: r, lambda: None); root = root_level()\n"
+        "s = Session(Options()); r = PromptReader(s); k = CompletionCache(lambda: r, lambda: None)\n"
+        "root = root_level()\n"
         "for job in (('cib', ''), ('agents', ''), ('info', 'ocf:hashell:webserver')):\n"
         "    k.learn(r, *job)\n"
         "times, own = [], []\n"

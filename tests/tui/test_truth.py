@@ -79,7 +79,9 @@ async def test_nothing_is_green_that_is_not_known_to_be_so() -> None:
 
 async def test_what_should_run_is_the_first_line_below_the_header() -> None:
     async with Stage(without(cluster())).open((80, 24)) as (app, _pilot):
-        assert text_of(app, "#problems-line").startswith("! nothing is running, but 3 resources should be: web disk-clone db")
+        assert text_of(app, "#problems-line").startswith(
+            "! nothing is running, but 3 resources should be: web disk-clone db"
+        )
 
 
 async def test_problems_are_counted_and_not_cut() -> None:

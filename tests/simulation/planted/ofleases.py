@@ -27,13 +27,7 @@ FAULTS = (
     ),
     Fault("minority-calls-silent", _CORE, "Lease.installed", "steady = self.majority(together)", "steady = True"),
     Fault("half-is-enough-for-a-lease", _CORE, "Lease.majority", "> len(known)", ">= len(known)"),
-    Fault(
-        "longest-lease-counts",
-        _CORE,
-        "Lease.length",
-        "min([*believed, wish]",
-        "2 * max([*believed, wish]",
-    ),
+    Fault("longest-lease-counts", _CORE, "Lease.length", "min([*believed, wish]", "2 * max([*believed, wish]"),
     Fault(
         "filter-not-in-force",
         _CORE,

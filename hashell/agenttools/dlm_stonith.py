@@ -13,7 +13,7 @@ from hashell.agenttools.cibaccess import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings

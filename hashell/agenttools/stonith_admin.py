@@ -15,7 +15,7 @@ from hashell.agenttools.nodes import list_nodes, match_node
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xmlio import print_result
 from hashell.client.connect import open_cluster
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.model.agent_codes import ExecStatus
 from hashell.model.exit_codes import ExitCode

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fence_coverage import fencing_gap_warnings_for_edit
+from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.model.diagnostics import Diagnostic

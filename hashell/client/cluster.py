@@ -15,8 +15,8 @@ from hashell.client.source import Source
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 
 if TYPE_CHECKING:
-    from hashell.client.fencetest import FenceTest
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.device_check import FenceTest
+    from hashell.client.fencing.history import FencingEvent
     from hashell.client.undo.record import Record
     from hashell.grammar.cib import Cib
     from hashell.stack.wire.cib.storagereport import StorageReport

@@ -21,8 +21,8 @@ from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
 from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
 from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
-from hashell.client.fencetest import FenceTest, ask_device
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.device_check import FenceTest, ask_device
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.peer_fallback import wait_for_fencing_result
 from hashell.client.pending_operations import describe_pending_operations
 from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable

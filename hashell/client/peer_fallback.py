@@ -8,7 +8,7 @@ import os
 import time
 
 from hashell.client.diagnostics import failed
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import LiveSource, embedded_nodes, is_running
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from hashell.client.connect import open_cluster
-from hashell.client.fence_coverage import device_users
-from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes
+from hashell.client.fencing.coverage import device_users
+from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
 from hashell.client.hosts import Host, last_line
 from hashell.client.source import LiveSource, Source
 from hashell.health.context import Context

@@ -10,7 +10,7 @@ from functools import partial
 
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import NeedsLiveCluster, failed
-from hashell.client.fencedevices import fencing_of_nodes
+from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery

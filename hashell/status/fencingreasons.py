@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.cluster import Cluster
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.client.source import Source
 
 # Maximum seconds between a failure and the fencing attributed to it.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.client.fence_coverage import fencing_gap_warnings_for_edit
+from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement
 from hashell.model.cib.three_way_merge import are_elements_equal

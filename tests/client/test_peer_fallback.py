@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client import peer_fallback
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.live import LiveCluster
 from hashell.client.peer_fallback import wait_for_fencing_result
 from hashell.client.source import LiveSource

@@ -11,7 +11,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from lxml import etree
 
-from hashell.client.fencedevices import FenceDevice, NodeFencing
+from hashell.client.fencing.devices import FenceDevice, NodeFencing
 from hashell.client.hosts import Host
 from hashell.deploy.migration.releases import Release
 from hashell.health import consistency, devices, fencing, hosts, network

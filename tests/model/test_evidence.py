@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.cib import acl
 from hashell.model.operation import Operation, OperationResult, evidence
 from hashell.model.operation.history import AgentTraits, record

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.session import Session
 from hashell.shell.topics import find_topic

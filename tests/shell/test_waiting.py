@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

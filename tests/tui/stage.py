@@ -17,7 +17,7 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.client.diagnostics import Refused
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.snapshot import Snapshot, snapshot_of

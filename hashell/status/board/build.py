@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.client.fence_coverage import device_users, find_fencing_gaps
-from hashell.client.fencedevices import fencers_of
+from hashell.client.fencing.coverage import device_users, find_fencing_gaps
+from hashell.client.fencing.devices import fencers_of
 from hashell.lightclass import replace
 from hashell.model.agent_codes import ExecStatus
 from hashell.model.cib.feature_set import pinned_feature_set

@@ -13,7 +13,7 @@ from hashell.status.nodehealth import is_banned_by_health
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.fence_coverage import Users
+    from hashell.client.fencing.coverage import Users
     from hashell.stack.pengine.state import Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
 

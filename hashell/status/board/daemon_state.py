@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field, replace
 from hashell.status.board.hung_controller import AGAIN_SECONDS, ANSWER_SECONDS
 from hashell.status.ring.absence import Membership

@@ -14,7 +14,7 @@ from hashell.status.board.views import failure_text
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.status.board.views import NodeView
 
 # Seconds for which a fencing event is shown even if the node has rejoined.

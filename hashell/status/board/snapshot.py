@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
 from hashell.status.board.build import board_of, read_full_status
 from hashell.status.board.daemon_state import daemon_state_from_ring

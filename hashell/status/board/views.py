@@ -11,14 +11,14 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
 from hashell.model.agent_codes import OcfCode, describe_exit_code
 from hashell.model.rolling_markers import RollingMarker
 from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
-    from hashell.client.fence_coverage import FencingGap
+    from hashell.client.fencing.coverage import FencingGap
     from hashell.model.waits import Wait
     from hashell.stack.wire.cib.storagereport import StorageReport
     from hashell.status.board.problem import Problem

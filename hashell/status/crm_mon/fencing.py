@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.status.listing.failures import iso_time
 
 if TYPE_CHECKING:
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.status.crm_mon.facts import Facts
     from hashell.status.listing.outline import Outline
 

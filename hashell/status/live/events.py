@@ -21,7 +21,7 @@ from hashell.status.board.views import Board, ResourceView, failure_text
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
 
 # The order in which one transition applies these actions to a resource.
 _TASKS = ("demote", "migrate_to", "migrate_from", "stop", "start", "promote")

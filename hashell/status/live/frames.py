@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from lxml import etree
 
 from hashell.client.diagnostics import Refused
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import clamp_epoch, integer, integer_of

@@ -12,7 +12,7 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.cib.version import CibVersion
 from hashell.model.query import CibQuery

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.values.dates import format_local_time

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from dataclasses import asdict, fields
 from typing import Any, TextIO
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.status.past.comparison import State, compare_states, state_at

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.fence_coverage import fencing_gap_warnings
+from hashell.client.fencing.coverage import fencing_gap_warnings
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true

@@ -8,7 +8,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fence_coverage import fencing_gap_warnings
+from hashell.client.fencing.coverage import fencing_gap_warnings
 from hashell.client.resource_history import check_nothing_left, find_histories
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import enable_node_attribute, node_attribute

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
-from hashell.client.fence_coverage import find_fencing_gaps_at
+from hashell.client.fencing.coverage import find_fencing_gaps_at
 from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.lease_policy.nodes import is_member
 from hashell.model.values.ids import base_name

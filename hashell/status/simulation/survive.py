@@ -13,7 +13,7 @@ from functools import cached_property
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from hashell.client.fence_coverage import device_users, find_fencing_gaps
+from hashell.client.fencing.coverage import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
 from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.lease_policy import SchedulerInputPreparer

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.client.fencedevices import targets_of
+from hashell.client.fencing.devices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
 from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.scores import score_text

@@ -27,7 +27,7 @@ from hashell.status.why.fencing import describe_fencing, headline
 from hashell.status.why.remedies import list_manual_repairs, suggest_commands
 
 if TYPE_CHECKING:
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.status.board.snapshot import Snapshot
     from hashell.status.history.records import Records
 

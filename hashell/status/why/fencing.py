@@ -18,7 +18,7 @@ from hashell.status.simulation.plans import plan_of
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.status.history.records import Records
 
 # The search window around a fencing event in seconds, and the maximum number of scheduler inputs read.

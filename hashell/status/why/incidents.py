@@ -20,7 +20,7 @@ from hashell.status.why.fencing import headline
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
 
 _MOST = 3
 #: Some fence agents print nothing when a login fails.

@@ -19,7 +19,7 @@ from hashell.status.why.nodes import node_causes
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.fencing import FencingEvent
+    from hashell.client.fencing.history import FencingEvent
     from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.state import Node
     from hashell.status.history.records import Records

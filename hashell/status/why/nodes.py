@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fence_coverage import find_fencing_gaps_at
+from hashell.client.fencing.coverage import find_fencing_gaps_at
 from hashell.model.operation.unfinished import find_stops_delaying_join
 from hashell.status.board.notices import describe_pending_node
 from hashell.status.why.answer import Cause

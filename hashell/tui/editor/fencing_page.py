@@ -12,15 +12,15 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
-from hashell.client.fence_coverage import FencingGap, find_fencing_gaps
-from hashell.client.fencedevices import (
+from hashell.client.fencing.coverage import FencingGap, find_fencing_gaps
+from hashell.client.fencing.device_check import FenceTest
+from hashell.client.fencing.devices import (
     FenceDevice,
     NodeFencing,
     fencing_of_nodes,
     find_nodes_with_failed_fencing,
     latest_device_result,
 )
-from hashell.client.fencetest import FenceTest
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled

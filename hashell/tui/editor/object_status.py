@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterator, Sequence
 from lxml import etree
 
 from hashell.authoring.draft.outline import Entry
-from hashell.client.fence_coverage import find_fencing_gaps
-from hashell.client.fencedevices import fencing_of_nodes
+from hashell.client.fencing.coverage import find_fencing_gaps
+from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.dependencies import links_in, sentences_in
 from hashell.model.values.ids import base_name

@@ -16,7 +16,7 @@ from textual.containers import VerticalScroll
 from textual.screen import Screen
 from textual.widgets import Static
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time
 from hashell.status.board.notices import format_problem_count
 from hashell.status.history.liverecords import PERIOD

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import FileSource
 from hashell.stack.interpreter import python_command, with_hashell_pythonpath
 from hashell.status.past.entries import TimelineEntry

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change
 from hashell.model.values.ids import base_name
 from hashell.status.board.snapshot import Snapshot

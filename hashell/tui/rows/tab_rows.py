@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.sentences.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time

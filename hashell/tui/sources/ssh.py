@@ -15,7 +15,7 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.client.diagnostics import Refused
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_controller

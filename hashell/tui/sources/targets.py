@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import Refused
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.hosts import local_hostname, read_local_conf
 from hashell.client.source import FileSource, LiveSource, Source, embedded_dir, embedded_nodes, find_source, is_crm_file
 from hashell.client.waits import read_waits

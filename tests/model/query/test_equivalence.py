@@ -9,7 +9,7 @@ from random import Random
 import pytest
 from lxml import etree
 
-from hashell.client.fencedevices import fencing_of_nodes
+from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.deploy.remotes.fencing import check_coverage
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.node_references import find_exclusive_references

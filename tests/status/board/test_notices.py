@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
 from hashell.status.board.build import build_board
 from hashell.status.board.failures import _find_blamed_parameter

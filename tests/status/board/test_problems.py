@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from lxml.etree import SubElement, _Element, fromstring, tostring
 
-from hashell.client.fence_coverage import FencingGap
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.coverage import FencingGap
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.rolling_markers import RollingMarker
 from hashell.model.unresponsive_daemons import ATTRIBUTE, format_unresponsive
 from hashell.status.board.build import build_board

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import compact, parse
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.status.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_ring, fencing_frame, fencing_of

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.history.records import Records, stored_records

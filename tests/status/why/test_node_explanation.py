@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time, from_epoch
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.client.fencetest import FenceTest
+from hashell.client.fencing.device_check import FenceTest
 from hashell.tui.editor.fencing_page import FencingPage
 from hashell.tui.widgets.grid import Grid
 from tests.grammar.sentences.constraints import configured

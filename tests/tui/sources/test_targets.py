@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.client.fencing import FencingEvent
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings

@@ -164,7 +164,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
 
 def _warn_if_unfenceable(session: Session) -> None:
     """Warn if the existing fence devices do not cover this newly joined node."""
-    from hashell.client.fencedevices import suggest_device_command
+    from hashell.client.fencing.devices import suggest_device_command
 
     me = local_hostname()
     try:

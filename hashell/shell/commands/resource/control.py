@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fence_coverage import fencing_gap_warnings_for_edit
+from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES

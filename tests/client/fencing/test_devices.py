@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.fencedevices import (
+from hashell.client.fencing.devices import (
     fencing_of_nodes,
     find_unfenceable_nodes,
     latest_device_result,

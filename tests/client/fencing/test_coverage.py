@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.fence_coverage import FencingGap, device_users, find_fencing_gaps
-from hashell.client.fencedevices import find_nodes_with_failed_fencing
+from hashell.client.fencing.coverage import FencingGap, device_users, find_fencing_gaps
+from hashell.client.fencing.devices import find_nodes_with_failed_fencing
 from hashell.client.file import CibFile
 from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from hashell.client.connect import open_cluster
-from hashell.client.fencetest import FenceTest
+from hashell.client.fencing.device_check import FenceTest
 from hashell.client.source import LiveSource, Source, embedded_nodes, is_running
 from hashell.settings import embedded_dir
 

@@ -14,7 +14,7 @@ from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.containers import sort_by_start_order
 from hashell.authoring.forms.factory import form_of
 from hashell.authoring.sentences.sentence import Sentence, new_rule, rule_of
-from hashell.client.fencing.probe import probe_device_in_cluster
+from hashell.client.fence_probe import probe_device_in_cluster
 from hashell.client.source import LiveSource
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Sequence
 from lxml import etree
 from rich.cells import cell_len
 
+from hashell.authoring.graph.boxes import Box, boxes_of
+from hashell.authoring.graph.layers import Component, Edge, End, build_edges, find_components
 from hashell.grammar.sentences.dependencies import Link, links_in
 from hashell.lightclass import dataclass, field
-from hashell.tui.editor.graph.boxes import Box, boxes_of
-from hashell.tui.editor.graph.layers import Component, Edge, End, build_edges, find_components
 
 _LEFT, _RIGHT, _UP, _DOWN = 1, 2, 4, 8
 # Box-drawing characters, indexed by the bit mask of connected sides.

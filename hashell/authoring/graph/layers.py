@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from hashell.authoring.graph.boxes import Box, port_of
 from hashell.grammar.sentences.dependencies import Link
 from hashell.lightclass import dataclass, field
-from hashell.tui.editor.graph.boxes import Box, port_of
 
 
 class End(NamedTuple):

@@ -112,6 +112,8 @@ class ClusterAgents:
         from hashell.ra.agent import AgentId
 
         key, now = (standard, provider, agent), time.monotonic()
+        if any("/" in part or part == ".." for part in key) and self._connection.is_local:
+            return AgentInfo(partial=True)  # reading the metadata would open or run a file of the caller's choice
         known = self._found.get(key)
         if known is not None and now - self._looked[key] < _SAME_SECONDS:
             return known.info
@@ -157,8 +159,7 @@ class ClusterAgents:
 
     def has_file(self, path: str, runs: bool = False) -> bool | None:
         """Return whether any node has the path (as a program, with `runs`), or None if unknown."""
-        cluster = self._connection.opened
-        if cluster is None or not cluster.live:
+        if not self._may_inspect_hosts():
             return None
         if self._files is None:
             from hashell.authoring.node_files import NodeFiles
@@ -167,8 +168,7 @@ class ClusterAgents:
         return self._files.has(path, runs)
 
     def _node_networks(self) -> NodeNetworks | None:
-        cluster = self._connection.opened
-        if cluster is None or not cluster.live:
+        if not self._may_inspect_hosts():
             return None
         if self._networks is None:
             from hashell.authoring.node_networks import NodeNetworks
@@ -188,13 +188,15 @@ class ClusterAgents:
 
     def are_all(self) -> bool:
         """Return whether `names` is complete, which it is for a running cluster."""
+        return self._may_inspect_hosts()
+
+    def _may_inspect_hosts(self) -> bool:
         cluster = self._connection.opened
-        return cluster is not None and cluster.live
+        return cluster is not None and cluster.live and not self._connection.is_local
 
     def _nodes(self) -> NodeAgents | None:
         """Return the lookup for agents on other nodes, or None for a CIB file."""
-        cluster = self._connection.opened
-        if self._others is None and cluster is not None and cluster.live:
+        if self._others is None and self._may_inspect_hosts():
             from hashell.authoring.node_agents import NodeAgents
 
             self._others = NodeAgents(self._connection.environ(), self._settings().ocf_root)

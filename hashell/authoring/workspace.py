@@ -355,7 +355,7 @@ class Workspace:
         objects = list(self.original.objects())
         old = [f for element in objects for f in check_value_types(self.original, element)]
         old += check_unsafe_clones(self.original, objects)
-        return [_as_warning(f) if f in old else f for f in found]
+        return [downgrade_to_warning(f) if f in old else f for f in found]
 
     def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Turn the ordering cycles that must not block a commit into warnings.
@@ -423,7 +423,7 @@ class Workspace:
         self._refused = text
         cluster = self._connection.cluster()  # fails early if the cluster is not running
         self._approve(force, known)
-        self._warn_of_unsafe_timing(cluster)
+        self.warn_of_unsafe_timing(cluster)
         self._connection.approve_change()
 
         def send() -> None:
@@ -502,7 +502,7 @@ class Workspace:
             found = []
         said = [one.text() for one in self._said if not is_fatal(one)]
         if self._choices.relaxed:
-            found = [_as_warning(f) for f in found]
+            found = [downgrade_to_warning(f) for f in found]
         found = [f for f in found if f not in known]
         self._dialogue.tell(*refused, *(f for f in found if f not in refused and f.text() not in said))
         errors = [f for f in found if f.severity is Severity.ERROR]
@@ -515,7 +515,7 @@ class Workspace:
         if errors and forced:
             self._note("commit forced")
 
-    def _warn_of_unsafe_timing(self, cluster: Cluster) -> None:
+    def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
         """Check the timeouts if this commit changes any. Other commits must not wait for an sbd disk."""
         from hashell.client.source import LiveSource
         from hashell.model.query import CibQuery
@@ -570,11 +570,11 @@ def is_fatal(finding: Diagnostic) -> bool:
     return isinstance(finding, CheckError) and finding.fatal
 
 
-def _as_warning(finding: Diagnostic) -> Diagnostic:
+def downgrade_to_warning(finding: Diagnostic) -> Diagnostic:
     """Downgrade a non-fatal error to a warning, as in relaxed mode."""
     if finding.severity is not Severity.ERROR or is_fatal(finding):
         return finding
-    return CheckWarning(message=finding.text(), hint=finding.remedy())
+    return CheckWarning(message=finding.text(), hint=finding.remedy(), place=finding.place)
 
 
 def _xml_text(config: Configuration) -> str:

@@ -6,13 +6,13 @@ from hashell.client.cluster import Cluster
 from hashell.client.source import FileSource, Source, is_crm_file
 
 
-async def open_cluster(source: Source) -> Cluster:
+async def open_cluster(source: Source, user: str = "") -> Cluster:
     """Open a live cluster or a file. Raises HashellError with NotConnected, NotPermitted or UnreadableCib."""
     if isinstance(source, FileSource):
         return await open_file(source)
     from hashell.client.live import LiveCluster
 
-    return await LiveCluster.open(source)
+    return await LiveCluster.open(source, user)
 
 
 async def open_file(source: FileSource) -> Cluster:

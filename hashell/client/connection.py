@@ -27,6 +27,8 @@ class Connection:
     environ: called each time a connection is opened.
     tell: receives warnings, such as when a stopped cluster's saved CIB is read instead.
     place: returns the source to use, overriding the environment.
+    user: the ACL user on whose behalf a live cluster is accessed.
+    is_local: the input comes from a remote caller, so validation must not use SSH or inspect the paths that it names.
     """
 
     def __init__(
@@ -34,7 +36,11 @@ class Connection:
         environ: Callable[[], Mapping[str, str]] = lambda: os.environ,
         tell: Callable[[Diagnostic], None] = lambda warning: None,
         place: Callable[[], Source] | None = None,
+        *,
+        user: str = "",
+        is_local: bool = False,
     ) -> None:
+        self.user, self.is_local = user, is_local
         self.environ = environ
         self._place = place
         self.purpose = ""  # a short form of the command that makes the next changes, without values
@@ -87,7 +93,7 @@ class Connection:
             else:
                 from hashell.client.connect import open_cluster
 
-                self.opened = self.run(open_cluster(place))
+                self.opened = self.run(open_cluster(place, self.user))
         self.opened.purpose = self.purpose
         self.opened.on_caveat = self._take_caveat
         return self.opened

@@ -19,7 +19,16 @@ from lxml import etree
 from hashell.client.cibcommands import CibCommand, cib_commands, is_acl_filtered
 from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
-from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
+from hashell.client.diagnostics import (
+    CibInvalid,
+    Conflict,
+    NoAnswer,
+    NotAllowed,
+    NotConnected,
+    NotPermitted,
+    Refused,
+    failed,
+)
 from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
 from hashell.client.fencing.device_check import FenceTest, ask_device
 from hashell.client.fencing.history import FencingEvent
@@ -32,6 +41,7 @@ from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_
 from hashell.model.cib.feature_set import TRANSACTIONS, is_feature_set_at_least, older_members, pinned_feature_set
 from hashell.model.cib.version import FEATURE_SET, CibVersion
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.text.xml_format import xpath_literal
@@ -44,7 +54,7 @@ from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.crmd.client import CrmdClient, CrmdError
 from hashell.stack.wire.ipc.client import IpcError, UntrustedServerError
 from hashell.stack.wire.pacemaker.client import Denied
-from hashell.stack.wire.pacemaker.users import user_name
+from hashell.stack.wire.pacemaker.users import cluster_ids, user_name
 from hashell.stack.wire.stonithd.client import FencerClient
 
 C = TypeVar("C", FencerClient, CrmdClient, AttrdClient)
@@ -69,22 +79,33 @@ class LiveCluster(Cluster):
 
     live = True
 
-    def __init__(self, source: LiveSource) -> None:
+    def __init__(self, source: LiveSource, user: str = "") -> None:
         super().__init__(source)
         self.settings: NodeSettings = source.settings
         self._callbacks: list[Callable[[], None]] = []
         self._lost: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._cib = CibClient(
-            self.settings, "hashell", on_diff=self._changed, on_lost=self._gone, on_caveat=self._note_caveat
+            self.settings,
+            "hashell",
+            user=user or None,
+            on_diff=self._changed,
+            on_lost=self._gone,
+            on_caveat=self._note_caveat,
         )
 
     @classmethod
-    async def open(cls, source: LiveSource) -> LiveCluster:
-        """Connect. Raises HashellError with NotConnected or NotPermitted."""
-        cluster = cls(source)
+    async def open(cls, source: LiveSource, user: str = "") -> LiveCluster:
+        """Connect, optionally with the ACLs of `user`. Raises HashellError with NotConnected or NotPermitted.
+
+        A connection for a user does not follow changes, because the notifications would bypass that user's ACLs.
+        """
+        if user and not _may_act_as(source.settings, user):
+            error = failed(f"cannot act as user {user}", "run as root or hacluster", reason="permission-denied")
+            raise HashellError(*error.diagnostics, exit_code=ExitCode.INSUFFICIENT_PRIV)
+        cluster = cls(source, user)
         try:
             async with cluster._errors("the CIB manager", _ACCEPT_SECONDS):
-                await cluster._cib.connect(patience=_ACCEPT_SECONDS)
+                await cluster._cib.connect(subscribe=not user, patience=_ACCEPT_SECONDS)
         except CibError as error:
             await cluster.close()
             raise cluster._refusal(error) from None
@@ -117,7 +138,7 @@ class LiveCluster(Cluster):
         """Return the user-facing error for a failed CIB read."""
         if error.rc == Rc.SCHEMA_VALIDATION:
             return HashellError(CibInvalid(where=str(self.source)))
-        return _error_for_result("reading the configuration", error.rc)
+        return self._error_for_result("reading the configuration", error.rc)
 
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
         if is_acl_filtered(old):
@@ -145,7 +166,7 @@ class LiveCluster(Cluster):
                 if error.rc == Rc.EACCES:
                     await self._commit_by_object(old, new)
                     return
-                raise self._watchdog_error(error) or _error_for_result("the change", error.rc) from None
+                raise self._watchdog_error(error) or self._error_for_result("the change", error.rc) from None
             await self._note_missing_quorum()
             return
         raise HashellError(Conflict(expected=str(expected), found="still changing"))
@@ -155,7 +176,7 @@ class LiveCluster(Cluster):
         before, after = old.find("configuration"), new.find("configuration")
         commands = cib_commands(before, after) if before is not None and after is not None else []
         if not commands:
-            raise _error_for_result("the change", Rc.EACCES)
+            raise self._error_for_result("the change", Rc.EACCES)
         together = is_feature_set_at_least(old.get("crm_feature_set") or "0", TRANSACTIONS)
         try:
             async with self._errors("the CIB manager", 120):
@@ -170,6 +191,7 @@ class LiveCluster(Cluster):
                                     section=one.section,
                                     data=one.data,
                                     call_id=number,
+                                    user=self._cib.user,
                                     options=one.options | CallOption.TRANSACTION,
                                 )
                                 for number, one in enumerate(commands, 1)
@@ -179,7 +201,7 @@ class LiveCluster(Cluster):
                 for one in commands:
                     await self._send(one)
         except CibError as error:
-            raise _error_for_result("the change", error.rc) from None
+            raise self._error_for_result("the change", error.rc) from None
 
     async def _send(self, one: CibCommand, options: CallOption = CallOption.NONE) -> None:
         await self._cib.call(one.op, section=one.section, data=one.data, options=one.options | options)
@@ -192,7 +214,7 @@ class LiveCluster(Cluster):
             async with self._errors("the CIB manager", 120):
                 await self._cib.replace("configuration", configuration)
         except CibError as error:
-            raise self._watchdog_error(error) or _error_for_result("the new configuration", error.rc) from None
+            raise self._watchdog_error(error) or self._error_for_result("the new configuration", error.rc) from None
         await self._note_missing_quorum()
 
     def _watchdog_error(self, error: CibError) -> HashellError | None:
@@ -212,7 +234,7 @@ class LiveCluster(Cluster):
             async with self._errors("the CIB manager", 120):
                 await self._cib.modify("cib", etree.Element("cib", crm_feature_set=FEATURE_SET))
         except CibError as error:
-            raise _error_for_result("releasing the feature set", error.rc) from None
+            raise self._error_for_result("releasing the feature set", error.rc) from None
         self._report_caveats()
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
@@ -227,7 +249,7 @@ class LiveCluster(Cluster):
                 else:
                     await self._cib.modify("status", status)
         except CibError as error:
-            raise _error_for_result(f"ticket {ticket}", error.rc) from None
+            raise self._error_for_result(f"ticket {ticket}", error.rc) from None
         self.change_count += 1
         await self._note_missing_quorum()
         self._report_caveats()
@@ -363,6 +385,10 @@ class LiveCluster(Cluster):
 
         cib = await self.cib()
         remote = bool(node) and is_remote(cib, node)
+        if self._cib.user:
+            path = f"//node_state[@uname={xpath_literal(node)}]/transient_attributes"
+            pair = f"//nvpair[@name={xpath_literal(name)}]" if value is None else ""
+            await self._require_write_access(path + pair, f"attribute {name}")
         async with self._attrd() as attrd:
             await attrd.update(name, value, node=node or None, dampen=dampen or None, remote=remote)
         if value != next((pair.get("value") for pair in find_transient_pairs(cib, node, name)), None):
@@ -376,16 +402,18 @@ class LiveCluster(Cluster):
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
         cib = await self.cib()
-        failed = select_deletable(filter(self._has_failed, find_histories(cib, resource, node)), node)
+        places = select_deletable((p for p in find_histories(cib, resource, node) if self._has_failed(cib, p)), node)
         remote = is_remote(cib, node)
-        await self._check_delete_permission(failed)
+        await self._check_delete_permission(places)
+        if self._cib.user and not places:  # the attribute manager would act with this process's rights
+            return
         async with self._attrd() as attrd:
-            if not resource:
+            if not resource and not self._cib.user:
                 await attrd.clear_failures(None, operation or None, interval or None, node or None, remote=remote)
-            for name in dict.fromkeys(place.agent.id for place in failed) or ([resource] if resource else []):
+            for name in dict.fromkeys(place.agent.id for place in places) or ([resource] if resource else []):
                 await attrd.clear_failures(name, operation or None, interval or None, node or None, remote=remote)
-        await self._forget(failed)
-        if failed:
+        await self._forget(places)
+        if places:
             self.change_count += 1
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
@@ -411,12 +439,15 @@ class LiveCluster(Cluster):
 
     async def _check_delete_permission(self, places: list[HistoryPlace]) -> None:
         """Raise if ACLs forbid deleting these history entries. The attribute manager itself does not check ACLs."""
-        for place in places if os.geteuid() else ():
-            try:
-                async with self._errors("the CIB manager", 120):
-                    await self._cib.delete_xpath(place.path, CallOption.DRYRUN)
-            except CibError as error:
-                raise _error_for_result(place.forgetting, error.rc) from None
+        for place in places if os.geteuid() or self._cib.user else ():
+            await self._require_write_access(place.path, place.forgetting)
+
+    async def _require_write_access(self, xpath: str, what: str) -> None:
+        try:
+            async with self._errors("the CIB manager", 120):
+                await self._cib.delete_xpath(xpath, CallOption.DRYRUN)
+        except CibError as error:
+            raise self._error_for_result(what, error.rc) from None
 
     async def _forget(self, places: list[HistoryPlace]) -> None:
         if not places:
@@ -426,14 +457,11 @@ class LiveCluster(Cluster):
                 try:
                     await controller.delete_history(place.agent, place.node, place.router, cib_only=not place.online)
                 except Denied:
-                    raise _error_for_result(place.forgetting, Rc.EACCES) from None
+                    raise self._error_for_result(place.forgetting, Rc.EACCES) from None
                 except CrmdError as error:
                     raise HashellError(Refused(what=place.forgetting, reason=str(error))) from None
 
-    def _has_failed(self, place: HistoryPlace) -> bool:
-        cib = self._cib.cib
-        if cib is None:
-            return True
+    def _has_failed(self, cib: etree._Element, place: HistoryPlace) -> bool:
         path = f"status/node_state[@uname='{place.node}']/lrm/lrm_resources/lrm_resource[@id='{place.agent.id}']"
         operations = cib.iterfind(f"{path}/lrm_rsc_op")
         return any(map(is_failure, operations)) or any(
@@ -504,6 +532,12 @@ class LiveCluster(Cluster):
 
     # -- connections and their errors --------------------------------------------------------------------------
 
+    def _error_for_result(self, what: str, rc: int) -> HashellError:
+        """Return the user-facing error for a result code of the CIB manager."""
+        if rc == Rc.EACCES:
+            return HashellError(NotAllowed(what=what, user=self._cib.user or user_name(os.geteuid())))
+        return HashellError(Refused(what=what, reason=rc_text(rc)))
+
     def _fencer(self) -> AbstractAsyncContextManager[FencerClient]:
         return self._asked(FencerClient(self.settings, name=_CLIENT), "the fencer", 60)
 
@@ -533,7 +567,7 @@ class LiveCluster(Cluster):
         except UntrustedServerError as error:
             raise HashellError(error.diagnostic) from None
         except Denied:
-            raise _error_for_result(f"the request to {daemon}", Rc.EACCES) from None
+            raise self._error_for_result(f"the request to {daemon}", Rc.EACCES) from None
         except IpcError as error:
             if error.errno in (errno.EACCES, errno.EPERM):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None
@@ -554,11 +588,13 @@ class LiveCluster(Cluster):
             ) from None
 
 
-def _error_for_result(what: str, rc: int) -> HashellError:
-    """Return the user-facing error for a result code of the CIB manager."""
-    if rc == Rc.EACCES:
-        return HashellError(NotAllowed(what=what, user=user_name(os.geteuid())))
-    return HashellError(Refused(what=what, reason=rc_text(rc)))
+def _may_act_as(settings: NodeSettings, user: str) -> bool:
+    """Return whether the CIB manager would apply the ACLs of `user`. Otherwise it silently applies the client's own."""
+    uid = os.geteuid()
+    with contextlib.suppress(OSError):
+        if settings.embedded and settings.state_dir.stat().st_uid == uid:
+            return True
+    return uid in (0, cluster_ids(settings)[0]) or user == user_name(uid)
 
 
 def _build_patch(current: etree._Element, new: etree._Element) -> etree._Element | None:

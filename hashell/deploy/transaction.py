@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from types import FrameType
@@ -27,8 +28,8 @@ def _restore_handlers(former: Mapping[signal.Signals, Any]) -> None:
 
 @contextmanager
 def uninterrupted() -> Iterator[None]:
-    """Ignore terminating signals during a short block that cannot be rolled back."""
-    former = _ignore_signals()
+    """Ignore terminating signals during a short block that cannot be rolled back. Only the main thread gets any."""
+    former = _ignore_signals() if threading.current_thread() is threading.main_thread() else {}
     try:
         yield
     finally:

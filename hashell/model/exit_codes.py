@@ -14,6 +14,8 @@ class ExitCode(IntEnum):
     NOT_RUNNING = 7
     PROMOTED = 8
     FAILED_PROMOTED = 9
+    DRIFT = 10  # this and the next are hashell's own
+    REFUSED = 11
     USAGE = 64
     DATAERR = 65
     NOINPUT = 66

@@ -6,9 +6,9 @@ from collections.abc import Collection
 
 from lxml import etree
 
+from hashell.api.deletions import refuse_deleting_unclean
 from hashell.authoring.deletion_checks import deleted_resources
 from hashell.client.diagnostics import failed
-from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
@@ -29,22 +29,6 @@ def find_running(session: Session, names: Collection[str]) -> str:
     return next((name for name in names if name in active), "")
 
 
-def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
-    """Raise HashellError if the connection resource of an UNCLEAN remote node is being deleted.
-
-    The cluster would forget the resources that may still run there, and start them elsewhere.
-    """
-    if not gone or session.workspace.present().find("status/node_state") is None:
-        return
-    for node in session.board().nodes:
-        if node.name in gone and node.kind == "remote" and node.state == "UNCLEAN":
-            raise failed(
-                f"node {node.name} is UNCLEAN: resources may still run there, and would be started elsewhere",
-                f"make sure that it is off, then: node clearstate {node.name}",
-                reason="node-unclean",
-            )
-
-
 def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
     """Raise HashellError if the working copy omits a running resource that `before` has.
 
@@ -55,7 +39,8 @@ def refuse_deleting_running(session: Session, before: Element, forced: str = "",
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = deleted_resources(before, session.workspace.config.root)
-    _refuse_unclean(session, gone)
+    if gone and session.workspace.present().find("status/node_state") is not None:
+        refuse_deleting_unclean(session.board(), gone)
     name = find_running(session, [name for name in gone if name not in devices])
     if name:
         forced = forced or f"configure delete --force {name}"
@@ -65,13 +50,3 @@ def refuse_deleting_running(session: Session, before: Element, forced: str = "",
             reason="resource-running",
         )
         raise WouldInterrupt(*fault.diagnostics)
-
-
-def refuse_empty_input(statements: Collection[Statement]) -> None:
-    """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
-    if not statements:
-        raise failed(
-            "the input is empty: nothing was changed",
-            "to delete objects, use `configure delete` or `configure erase`",
-            reason="empty-configuration",
-        )

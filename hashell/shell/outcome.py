@@ -38,7 +38,7 @@ def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitC
     session.goals = []
     if not session.options.wait:
         return work()
-    from hashell.shell.waiting import take_baseline, wait_for_transition
+    from hashell.api.waiting import take_baseline, wait_for_transition
 
     baseline, count = take_baseline(session), session.connection.change_count
     code = work()

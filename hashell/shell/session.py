@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Coroutine, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING
 
+from hashell.api.context import Context
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.lightclass import dataclass, field
@@ -19,15 +20,10 @@ from hashell.shell.output import Output
 from hashell.shell.preferences import Preferences
 
 if TYPE_CHECKING:
+    from hashell.api.goals import Goal
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
-    from hashell.client.cluster import Cluster
-    from hashell.grammar.cib import Cib
-    from hashell.shell.goals import Goal
-    from hashell.status.board.views import Board
     from hashell.status.history.records import Records
     from hashell.status.simulation.trial import TrialStatus
-
-T = TypeVar("T")
 
 
 @dataclass
@@ -50,7 +46,7 @@ class Options:
     temporary: dict[str, str] = field(default_factory=dict)
 
 
-class Session:
+class Session(Context):
     """A shell session, passed to every command handler as its first argument."""
 
     def __init__(
@@ -162,9 +158,6 @@ class Session:
         hint = hint if self.interactive else adapt_hint_to_batch(hint)
         return adapt_hint_to_level(hint, self.root, self.standing, outside=self.one_line)
 
-    def note(self, message: str) -> None:
-        self.tell(Note(message=message))
-
     def ask(self, question: str, default: bool = False) -> bool:
         """Ask a yes/no question. -F and -y answer yes, -n no; without a terminal the answer is `default`."""
         question = question.rstrip("?")
@@ -224,30 +217,6 @@ class Session:
         """A short form of the current command, without values; "" before the first command."""
         return self.connection.purpose
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run a coroutine to completion and return its result."""
-        return self.connection.run(work)
-
-    def cluster(self) -> Cluster:
-        """Return the cluster connection, opened on first use and kept until the line ends. Raises HashellError."""
-        return self.connection.cluster()
-
-    def cib(self) -> Cib:
-        """Return the current CIB. Raises HashellError."""
-        return self.connection.cib()
-
-    def board(self) -> Board:
-        """Return the current cluster status. Raises HashellError."""
-        from hashell.status.board.build import read_board
-
-        return self.connection.result_of(read_board(self.cluster()))
-
-    def board_with_membership(self) -> Board:
-        """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
-        from hashell.status.board.build import read_with_ring
-
-        return self.connection.result_of(read_with_ring(self.cluster()))
-
     def _confirm_without_quorum(self) -> None:
         """Ask at a terminal before a change without quorum. Scripts go on, and get a warning afterwards."""
         if self.terminal and not self.has_agreed and self.connection.result_of(self.cluster().lacks_quorum()):
@@ -285,11 +254,6 @@ class Session:
     def _environ(self) -> dict[str, str]:
         """Return the environment, with HASHELL_TALK_TO set from -N."""
         return {**os.environ, **({"HASHELL_TALK_TO": self.options.node} if self.options.node else {})}
-
-    @property
-    def is_file(self) -> bool:
-        """Whether the cluster is a CIB file."""
-        return not self.cluster().live
 
     @property
     def workspace(self) -> Workspace:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from hashell.api.action_edits import Action
 from hashell.client import peer_fallback
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.live import LiveCluster
@@ -17,7 +18,6 @@ from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.executor import ClusterChangeExecutor
 
 

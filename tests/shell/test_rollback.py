@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from hashell.api.action_edits import Action
 from hashell.client.source import FileSource
 from hashell.model.text.xml_format import parse
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from tests.hashellcommand import Hashell
 from tests.terminal import Terminal

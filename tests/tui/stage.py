@@ -16,6 +16,7 @@ from textual.pilot import Pilot
 from textual.screen import Screen
 from textual.widgets import Static
 
+from hashell.api.action_edits import Action
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between
@@ -24,7 +25,6 @@ from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.history.replay import Replay
 from hashell.status.ring.view import LinkView, RingView, Votes
 from hashell.tui.app import Monitor
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.typeahead import TypeAhead

@@ -11,11 +11,11 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Label
 
+from hashell.api.action_edits import Action
 from hashell.model.text.xml_format import pretty
 from hashell.status.history.records import stored_records
 from hashell.status.history.replay import Replay
 from hashell.tui.app import Monitor
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.editor.pages import FencingScreen
 from hashell.tui.editor.screen import Studio

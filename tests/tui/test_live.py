@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from hashell.api.action_edits import Action
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
@@ -19,7 +20,6 @@ from hashell.stack.embedded.layout import own_agents
 from hashell.stack.supervisor.marked import marked_processes
 from hashell.status.board.build import read_board
 from hashell.tui.app import Monitor
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from hashell.tui.sources.targets import target_for_source
 from tests.tui.stage import header, press, rows, until

@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.api.action_edits import Action
 from hashell.client.diagnostics import Refused
 from hashell.client.source import FileSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse, pretty
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from hashell.tui.main import disable_flow_control, main
 from hashell.tui.web import monitor_command

@@ -10,9 +10,9 @@ import pytest
 from textual.widgets import OptionList
 
 import hashell.tui
+from hashell.api.action_edits import Action
 from hashell.client.diagnostics import failed
 from hashell.status.why.details import DetailReport
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose

@@ -15,6 +15,8 @@ EXIT_CODES: Mapping[int, str] = {
     ExitCode.NOT_INSTALLED: "A required package is not installed.",
     ExitCode.NOT_CONFIGURED: "No cluster is configured.",
     ExitCode.NOT_RUNNING: "The cluster or node is not running.",
+    ExitCode.DRIFT: "`apply --check` found differences.",
+    ExitCode.REFUSED: "`apply` refused a plan that `--allow` or `--expect` does not cover.",
     ExitCode.USAGE: "Invalid arguments or options.",
     ExitCode.DATAERR: "Invalid data in a file.",
     ExitCode.NOINPUT: "An input file is missing or unreadable.",

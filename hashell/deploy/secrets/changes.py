@@ -65,7 +65,7 @@ class ClusterSecrets:
 
         seen: the CIB on which the caller based the request.
         """
-        with self._lock():
+        with self.lock():
             cib = self._read_cib()
             planned = Cib(copy.deepcopy(cib))
             parameter.assign(planned, PLACEHOLDER)
@@ -76,7 +76,7 @@ class ClusterSecrets:
                     "name the primitive that needs the secret",
                     reason="not-a-primitive",
                 )
-            _refuse_fencing_newline(planned, secrets, value)
+            refuse_fencing_newline(planned, secrets, value)
             inventory = self.inspect(cib, secrets)
             self._require_reachable(inventory)
             self._require_safe_bans(inventory)
@@ -103,7 +103,7 @@ class ClusterSecrets:
 
     def remove(self, parameter: Parameter, *, unstash: bool) -> None:
         """Delete a secret, or with `unstash` move its value back into the CIB."""
-        with self._lock():
+        with self.lock():
             cib = self._read_cib()
             in_cib = parameter.is_secret(cib)
             if in_cib:
@@ -137,7 +137,7 @@ class ClusterSecrets:
 
         Whatever can be repaired is repaired, before an error is raised for the rest.
         """
-        with self._lock():
+        with self.lock():
             cib = self._read_cib()
             self._require_quorum(cib)
             secrets = (
@@ -180,7 +180,7 @@ class ClusterSecrets:
         if not update.changes:
             note(self._tell, "no secret had to be copied")
 
-    def _lock(self) -> AbstractContextManager[None]:
+    def lock(self) -> AbstractContextManager[None]:
         """Exclude other changes of secrets, and joins: a joining node would miss a concurrent change."""
         if self._settings.embedded:
             path = self._settings.state_dir.parent.parent / "secrets.lock"
@@ -252,7 +252,7 @@ class ClusterSecrets:
                 warn(self._tell, f"{node} may still have {secret}: {reason}", f"later: {secret.command('delete')}")
 
 
-def _refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) -> None:
+def refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) -> None:
     """Raise HashellError if a value with a line break would go to a fence device."""
     devices = {each.get("id") for each in find_fence_primitives(cib.query)}
     for secret in secrets:

@@ -11,6 +11,22 @@ from hashell.shell.programs import PROGRAMS
 _WORDS = Argument("OPTION", optional=True, repeat=True)
 _STRICT = Option("--strict", "fail on warnings too")
 _FORMAT = (Option("--check", "only list the files that would change"), Option("--diff", "only show the changes"))
+_APPLY = (
+    Option("--check", "only show the differences and the plan; exit with 10 if there are any"),
+    Option("--prune", "delete the objects and properties that the files do not name"),
+    Option("--allow", "permit these disruptions: restart, move, stop, demote, fence", "KIND,…",
+           words=("restart", "move", "stop", "demote", "fence")),
+    Option("--expect", "refuse any plan but the one with this id", "PLAN-ID"),
+    Option("--secrets", "read the values of lrm:// from DIRECTORY/RESOURCE/PARAMETER", "DIRECTORY", completer="files"),
+    Option("-w --wait", "wait until the resources are in their configured state"),
+    Option("--timeout", "wait at most this long (default: 300); implies waiting", "SECONDS"),
+    Option("-F --force", "accept validation errors and risks, but no further disruptions"),
+)  # fmt: skip
+_APPLY_HELP = """apply [OPTION…] FILE…
+
+Creates or updates the objects that the files define, and keeps what operators and agents have set,
+such as standby and target-role. A second run changes nothing. It never prompts: if the plan would
+disrupt a running service without permission, it exits with 11. Use - for standard input."""
 
 
 def root_level() -> Level:
@@ -28,6 +44,9 @@ def root_level() -> Level:
                     "demo …\n\nSee `hashell demo --help` for the options.",
                     example="demo", needs="terminal", crmsh="new",
                     options=(Option("--stop", "stop an earlier demo's cluster"), Option("-h --help", "print help"))),
+            Command("apply", "toplevel.apply:apply", "make the configuration match files",
+                    (Argument("FILE", "files", repeat=True),), _APPLY_HELP, example="apply web.crm", crmsh="new",
+                    options=_APPLY, strict=True, forms=True),
             Command("check", "toplevel.crm_files:check", "validate configuration files without a cluster",
                     (Argument("FILE", "files", repeat=True),),
                     "check [--strict] FILE…\n\nChecks syntax, structure, agents and their parameters, and gives the "

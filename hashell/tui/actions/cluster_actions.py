@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 
 from textual.app import SuspendNotSupported
 
+from hashell.api.action_edits import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
 from hashell.client.login import describe_user
@@ -21,7 +22,6 @@ from hashell.model.secrets import redact_configuration
 from hashell.status.board.views import NodeView, ResourceView
 from hashell.tui.actions.base import MonitorBase
 from hashell.tui.changes import allowlist
-from hashell.tui.changes.action import Action, check_possible, shell_command_for
 from hashell.tui.changes.executor import ChangeExecutor
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
 from hashell.tui.changes.progress import ProgressCallback

@@ -10,11 +10,11 @@ from typing import Protocol
 
 from lxml import etree
 
+from hashell.api.action_edits import Action, cib_edit_for, clear_overriding_attribute, rollback_edit
 from hashell.authoring.draft.command_log import redact_command
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import Refused
-from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
 from hashell.client.peer_fallback import running_peers
 from hashell.client.source import LiveSource, Source
 from hashell.client.tickets import ticket_attributes
@@ -25,7 +25,6 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.board.build import read_board, read_node_state
 from hashell.status.fencingreasons import fail_on_fencing
 from hashell.status.resource_move import Move
-from hashell.tui.changes.action import Action, cib_edit_for, rollback_edit
 from hashell.tui.changes.progress import ProgressCallback, wait_for_action, wait_until_idle
 from hashell.tui.changes.shell_command import run_command, split_command
 
@@ -82,9 +81,7 @@ class ClusterChangeExecutor:
 
     async def _follow(self, cluster: Cluster, action: Action, tell: ProgressCallback) -> None:
         """Wait for an action to complete. If it fenced the connected node, wait through another node."""
-        if action.verb in ("standby", "maintenance"):
-            end = clear_transient if action.argument == "off" else clear_transient_if_false
-            await end(cluster, action.subject, action.verb)
+        await clear_overriding_attribute(cluster, action)
         source = self._source
         if not (isinstance(source, LiveSource) and action.verb == "fence" and action.subject == source.settings.name):
             await wait_for_action(cluster, action, tell)

@@ -9,6 +9,7 @@ from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING
 
+from hashell.api.action_edits import Action, cib_edit_for, rollback_edit
 from hashell.client.source import Source
 from hashell.client.tickets import put_ticket, ticket_attributes
 from hashell.client.undo.change import Change
@@ -30,7 +31,6 @@ from hashell.status.simulation.record import as_if_down, as_if_up
 from hashell.status.simulation.survive import Survival
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
-from hashell.tui.changes.action import Action, cib_edit_for, rollback_edit
 from hashell.tui.changes.lockout import CibPrediction, predict_lockout
 from hashell.tui.changes.shell_command import dry_run_command
 

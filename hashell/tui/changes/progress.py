@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
+from hashell.api.action_edits import Action, cib_edit_for
 from hashell.client.diagnostics import failed
 from hashell.client.progress import DEFAULT_SECONDS, follow_transition
 from hashell.model.diagnostics import HashellError
@@ -15,7 +16,6 @@ from hashell.status.board.views import Board, failure_text
 from hashell.status.simulation.cleared_failures import members
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.why.explain import explain_resource
-from hashell.tui.changes.action import Action, cib_edit_for
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from hashell.api.action_edits import Action
 from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
 from hashell.client.undo.change import Change
 from hashell.model.command_traits import CommandTraits
 from hashell.model.values.dates import format_local_time
-from hashell.tui.changes.action import Action
 from hashell.tui.keys import COMMANDS
 
 # Key labels by action, for the placeholders in the prompts.

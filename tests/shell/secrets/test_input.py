@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from hashell.client.secrets.input import read_value
 from hashell.model.diagnostics import HashellError
-from hashell.shell.secrets.input import read_value
 
-PROGRAM = "from hashell.shell.secrets.input import read_value; print(read_value('-', 'pin'))"
+PROGRAM = "from hashell.client.secrets.input import read_value; print(read_value('-', 'pin'))"
 
 
 def test_invisible_endings_never_become_part_of_a_value(tmp_path: Path) -> None:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.api.action_edits import Action
 from hashell.client.source import LiveSource
 from hashell.model.operation.digest import parameters_digest
 from hashell.settings import NodeSettings
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout
 from hashell.tui.changes.preview import after_action
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state

@@ -7,13 +7,13 @@ from collections.abc import Callable
 import pytest
 from lxml import etree
 
+from hashell.api.action_edits import Action
 from hashell.client import progress
 from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board
 from hashell.status.board.notices import notices_of
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.preview import after_action
 from hashell.tui.changes.progress import explain_action_failure, is_done, wait_for_action
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way

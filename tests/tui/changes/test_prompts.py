@@ -11,6 +11,7 @@ import pytest
 from lxml import etree
 from textual.widgets import Label
 
+from hashell.api.action_edits import Action, cib_edit_for
 from hashell.authoring.draft.command_log import format_script
 from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
 from hashell.client.commit_confirm import UnconfirmedChange
@@ -22,7 +23,6 @@ from hashell.settings import NodeSettings
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.changes import preview
-from hashell.tui.changes.action import Action, cib_edit_for
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.changes.prompts import KEYS, prompt_for
 from hashell.tui.plain.commands import PROMPT_COMMANDS

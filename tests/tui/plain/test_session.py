@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from hashell.api.action_edits import Action
 from hashell.client.source import FileSource
 from hashell.lightclass import replace
 from hashell.status.board.problem import Problem
 from hashell.tui import endpoints
-from hashell.tui.changes.action import Action
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.plain import session
 from hashell.tui.plain.commands import ACTIONS, QUERIES

@@ -8,6 +8,7 @@ from collections.abc import Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from hashell.api.waiting import take_baseline, wait_for_startup, wait_for_transition
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, local_hostname, read_local_conf
 from hashell.client.remotenode import own_remote_node
@@ -26,7 +27,6 @@ from hashell.shell.commands.confirmations.outages import confirm_stop, confirm_v
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.shell.voters import voters_by_id
-from hashell.shell.waiting import take_baseline, wait_for_startup, wait_for_transition
 from hashell.stack.supervisor.startup_checks import running_pid
 
 if TYPE_CHECKING:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from hashell.api.goals import Goal, State
+from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import Warned
 from hashell.health.unblock import plan_unblock
 from hashell.health.unblock import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
-from hashell.shell.waiting import take_baseline, wait_for_transition
 
 
 def unblock(session: Session, words: Arguments) -> ExitCode:

@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 
 from lxml import etree
 
+from hashell.api.waiting import wait_for_startup
 from hashell.client.cluster import Cluster
 from hashell.client.hosts import local_hostname
 from hashell.grammar.edit.apply import Mode
@@ -14,7 +15,6 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commands import corosync
 from hashell.shell.session import Session
-from hashell.shell.waiting import wait_for_startup
 
 T = TypeVar("T")
 _SETTLE_SECONDS = 120.0

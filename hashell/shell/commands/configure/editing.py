@@ -11,6 +11,7 @@ from pathlib import Path
 
 from lxml import etree
 
+from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.inputfiles import read_source
 from hashell.client.diagnostics import failed
 from hashell.grammar.cib import Cib, object_id
@@ -24,7 +25,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.shell.commands.configure.loading import xml_statements
 from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive
-from hashell.shell.deletion_checks import refuse_deleting_running, refuse_empty_input
+from hashell.shell.deletion_checks import refuse_deleting_running
 from hashell.shell.session import Session
 
 Element = etree._Element

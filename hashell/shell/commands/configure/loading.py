@@ -10,6 +10,7 @@ from copy import deepcopy
 
 from lxml import etree
 
+from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.inputfiles import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.cib import Cib, object_id
@@ -20,7 +21,7 @@ from hashell.grammar.tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, ke
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse
-from hashell.shell.deletion_checks import WouldInterrupt, refuse_deleting_running, refuse_empty_input
+from hashell.shell.deletion_checks import WouldInterrupt, refuse_deleting_running
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 
+from hashell.api.goals import Goal, State
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib
@@ -20,7 +21,6 @@ from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
 from hashell.shell.deletion_checks import find_running, refuse_deleting_running
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.goals import Goal, State
 from hashell.shell.lease import read_expired_node_ids
 from hashell.shell.session import Session
 

@@ -7,6 +7,7 @@ import shlex
 import time
 from contextlib import suppress
 
+from hashell.api.goals import Goal, State
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
 from hashell.client.resource_history import check_nothing_left
@@ -27,7 +28,6 @@ from hashell.shell.commands.confirmations.maintenance_end import confirm_transie
 from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_standby, describe_outage
 from hashell.shell.commands.resource.control import apply_edit
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 

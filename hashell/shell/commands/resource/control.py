@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
+from hashell.api.goals import Goal, State
+from hashell.api.names import require_known
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
@@ -16,7 +18,6 @@ from hashell.model.secrets import HIDDEN, redact_pair_value
 from hashell.shell.commands.confirmations.maintenance_end import change_with_confirmation
 from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_remote_address_change
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 
@@ -150,17 +151,7 @@ def untrace(session: Session, words: list[str]) -> None:
 
 def _check_known(session: Session, names: list[str]) -> None:
     if not session.is_file:  # a CIB file reports unsupported operations itself
-        _require_known(session.cib(), names)
-
-
-def _require_known(cib: Cib, names: list[str]) -> None:
-    """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
-    ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
-    if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
-        cib.resource(names[0])
-    # Pacemaker Remote nodes have a state, and often no entry among the nodes.
-    if names[1:] and names[1] not in [e.get("uname") for e in cib.root.iterfind("status/node_state")]:
-        cib.node(names[1])
+        require_known(session.cib(), names)
 
 
 def cleanup(session: Session, words: list[str]) -> None:
@@ -221,7 +212,7 @@ def operations(session: Session, words: list[str]) -> None:
     from hashell.status.history.operationtext import operation_lines
 
     cib = session.cib()
-    _require_known(cib, words)
+    require_known(cib, words)
     for line in operation_lines(cib.root, *words[:2]):
         session.out(line)
 

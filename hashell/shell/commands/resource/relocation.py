@@ -9,21 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from hashell.api.goals import Goal, State
+from hashell.api.moves import move_and_wait, prepare_move
+from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import failed
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib, unknown_node_error
 from hashell.grammar.edit import placement, roles, values
 from hashell.grammar.tree import RESOURCES
-from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.confirmations.outages import confirm_outage
 from hashell.shell.commands.resource.control import active_nodes, apply_edit, expand_tags
-from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
-from hashell.shell.waiting import take_baseline, wait_for_transition
-from hashell.status.resource_move import SECONDS, Move
+from hashell.status.resource_move import SECONDS
 
 
 class MoveArguments:
@@ -53,74 +53,18 @@ def move(session: Session, words: Arguments) -> None:
     cib = session.cib()
     cib.resource(words[0])
     target = MoveArguments(words, cib.node_names())
-    current, is_led = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else ([], False)
-    if not target.node and not current:
-        raise failed(
-            f"{words[0]} is not running, so there is nowhere to move it from",
-            f"name a node: move {words[0]} NODE",
-            reason="resource-not-running",
-        )
-    if current == [target.node] or (is_led and target.node in current):
-        if not target.force and not target.stays:
-            raise failed(
-                f"{words[0]} is already {'promoted' if is_led else 'running'} on {target.node}",
-                f"to keep it there: move {words[0]} {target.node} --keep",
-                reason="resource-already-there",
-            )
-        apply_edit(session, lambda cib: placement.prefer(cib, words[0], target.node, target.lifetime))
+    request = prepare_move(session, words[0], target.node, target.lifetime, force=target.force, keep=target.stays)
+    if request.is_in_place:
+        apply_edit(session, request.edit)
         return
-    if is_led and len(current) > 1 and (target.force or not target.node):
-        raise failed(
-            f"{words[0]} is promoted on several nodes ({' '.join(current)}), and all of them would be demoted",
-            f"name the node to promote, without force: move {words[0]} NODE",
-            reason="ambiguous-target",
-        )
-
-    def work(cib: Cib) -> None:
-        if target.node:
-            placement.prefer(cib, words[0], target.node, target.lifetime)
-        if not target.node or target.force:
-            for name in current:
-                if name != target.node:
-                    placement.ban(cib, words[0], name, target.lifetime, as_primary=is_led)
-
-    confirm_outage(session, work, agreed=target.force)
-    if current and target.node:
-        session.goals.append(Goal(words[0], State.ON_NODE, target.node))
-    elif len(current) == 1 and not is_led:
-        session.goals.append(Goal(words[0], State.OFF_NODE, current[0]))
-    if session.is_file or target.stays or not current:
-        apply_edit(session, work)
+    confirm_outage(session, request.edit, agreed=target.force)
+    session.goals += request.goals
+    if session.is_file or target.stays or not request.origins:
+        apply_edit(session, request.edit)
         if not session.is_file and not target.stays:
             session.note(f"there is nothing to wait for, so the constraint stays until `resource clear {words[0]}`")
         return
-    session.connection.approve_change()
-    _move_and_wait(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
-
-
-def _origins(session: Session, name: str) -> tuple[list[str], bool]:
-    """Return the nodes that a resource would move from, and whether only its promoted role moves."""
-    board = session.board()
-    primaries = board.primaries(name)
-    return primaries or list(board.places(name)), bool(primaries)
-
-
-def _move_and_wait(session: Session, name: str, move: Move) -> None:
-    """Move a running resource and wait for it. An error reverts the constraint; an interrupt only ends the wait."""
-    baseline = take_baseline(session)
-    try:
-        session.run(move.begin())
-        session.note(f"moving {name} {move.goal}")
-        code = wait_for_transition(session, baseline, SECONDS)
-        told = session.run(move.end(settled=code is ExitCode.OK))
-    except HashellError:
-        with uninterrupted():
-            session.run(move.take_back())
-        raise
-    except KeyboardInterrupt:
-        session.tell(*session.run(move.leave()))
-        raise
-    session.tell(*told)
+    move_and_wait(session, request, SECONDS)
 
 
 def ban(session: Session, words: Arguments) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Collection
 from lxml import etree
 
 from hashell.client.diagnostics import failed
+from hashell.client.secrets.input import STDIN, read_value, validate_value
 from hashell.client.secrets.inventory import OK
 from hashell.client.source import LiveSource
 from hashell.deploy.events import warn
@@ -19,7 +20,6 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import PLACEHOLDER
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.secrets.input import STDIN, read_value, validate_value
 from hashell.shell.secrets.traces import Exposure, erase_traces
 from hashell.shell.session import Session
 

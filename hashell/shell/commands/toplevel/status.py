@@ -6,12 +6,10 @@ import argparse
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NoReturn
 
-from hashell.client.diagnostics import Warned, failed
-from hashell.client.source import LiveSource, find_source
+from hashell.client.source import find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.waits import Wait
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -103,74 +101,11 @@ def verify(session: Session, words: list[str]) -> ExitCode:
     return ExitCode.CONFIG if bad else ExitCode.OK
 
 
-def _warn_of_absences(session: Session, names: list[str]) -> set[str]:
-    """Print why nodes cannot join, and whether wait_for_all applies. Return the nodes that run but cannot join."""
-    from hashell.status.ring.advice import CANNOT_JOIN
-    from hashell.status.ring.peers import inspect_absent_nodes
-    from hashell.status.ring.services import read_excluded_nodes, read_membership
-
-    source = session.cluster().source
-    membership = session.run(read_membership(source))
-    excluded = session.run(read_excluded_nodes(source))
-    hint = "starting it will not help: `corosync status` shows the link"
-    session.tell(*(Warned(message=CANNOT_JOIN.format(name), hint=hint) for name in excluded))
-    if session.options.form == "text" or any(each.node in names for each in membership.absent):
-        membership = inspect_absent_nodes(source, membership)
-    session.tell(*(Warned(message=each.explain()) for each in membership.absent if each.cause and each.node in names))
-    if membership.waits_for_all:
-        session.tell(Warned(message=membership.describe_wait(), hint="see `help Quorum`"))
-    return {*excluded, *(each.node for each in membership.absent if each.is_running)}
-
-
-def _warn_of_host_faults(session: Session, names: list[str]) -> None:
-    """Print the faults of hosts that concern a node or resource but have not made any of its operations fail."""
-    source = session.cluster().source
-    if session.options.form == "text" and isinstance(source, LiveSource) and not source.settings.embedded:
-        from hashell.health.latent_faults import find_latent_faults
-
-        faults = find_latent_faults(session.connection, names[0].partition("@")[0])
-        session.tell(*(Warned(message=fault.text) for fault in faults))
-
-
 def why(session: Session, words: list[str]) -> None:
     """Explain a resource's placement from the scheduler's recorded reasons, or explain a node's state."""
-    from hashell.shell.lease import read_lease_state
-    from hashell.status.board.acl_filter import is_partial
-    from hashell.status.board.fencing_problems import STARTING
-    from hashell.status.fencingreasons import ask_fencing_history
-    from hashell.status.history.replay import replay_of
-    from hashell.status.ring.services import voters_of
-    from hashell.status.why import explain, render_explanation
-    from hashell.status.why.controller_waits import add_waits
-    from hashell.status.why.excluded_nodes import mark_excluded_nodes
-    from hashell.status.why.node_explanation import explain_node, explain_voter, is_node
+    from hashell.api.explanations import explain_state
+    from hashell.status.why import render_explanation
 
-    names, form = words, session.options.form
-    cib = session.run(session.cluster().cib())
-    if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
-        raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
-    excluded = () if session.is_file else _warn_of_absences(session, names)
-    _warn_of_host_faults(session, names)
-    waits = () if session.is_file else _read_waits(session)
-    if len(names) == 1 and is_node(cib, names[0]):
-        records = None if session.is_file else replay_of(session.cluster().source).records
-        explanation = explain_node(cib, names[0], session.board().fencing, records=records)
-        explanation = mark_excluded_nodes(explanation, excluded)
-        session.out("\n".join(render_explanation(add_waits(explanation, cib, waits), form)))
-        return
-    if len(names) == 1 and not cib.xpath("configuration/resources//*[@id=$name]", name=names[0]):
-        voters = session.run(voters_of(session.cluster().source))
-        if names[0] in voters:
-            explanation = mark_excluded_nodes(explain_voter(names[0], here=voters[names[0]]), excluded)
-            session.out("\n".join(render_explanation(explanation, form)))
-            return
-    fencing = () if session.is_file else session.run(ask_fencing_history(session.cluster()))
-    lease = read_lease_state(session)
-    for line in explain(cib, *names, form=form, lease=lease, fencing=fencing, waits=waits, excluded=excluded):
+    form = session.options.form
+    for line in render_explanation(explain_state(session, words, thorough=form == "text"), form):
         session.out(line)
-
-
-def _read_waits(session: Session) -> tuple[Wait, ...]:
-    from hashell.client.waits import read_waits
-
-    return session.run(read_waits(session.cluster().source))

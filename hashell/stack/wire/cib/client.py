@@ -62,11 +62,13 @@ class CibClient:
         name: str,
         *,
         rw: bool = True,
+        user: str | None = None,
         on_diff: Callable[[etree._Element | None], None] | None = None,
         on_lost: Callable[[], None] | None = None,
         on_caveat: OnReply | None = None,
     ) -> None:
         self.name = name
+        self.user = user  #: whose ACLs apply to calls; the manager honours it only for a privileged client
         self._on_caveat = on_caveat
         self.client_id = ""
         self.cib: etree._Element | None = None  #: the local copy while subscribed; read it, do not change it
@@ -166,7 +168,7 @@ class CibClient:
 
         `on_reply` receives the reply, or -ENOTCONN if the connection is lost first. Without it, no reply is requested.
         """
-        call_id = next(self._calls)
+        call_id, user = next(self._calls), user or self.user
         if on_reply is None:
             options |= CallOption.DISCARD_REPLY
         element = command(op, section=section, data=data, options=options, call_id=call_id, host=host, user=user)

@@ -7,14 +7,14 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from hashell.api.context import Context
+from hashell.api.goals import Goal, derive_goals, find_unmet_goals
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.goals import Goal, derive_goals, find_unmet_goals
-from hashell.shell.session import Session
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
 from hashell.status.fencingreasons import FencingReasons, diagnose_fencing
@@ -43,47 +43,47 @@ class Baseline(NamedTuple):
     board: Board
 
 
-def take_baseline(session: Session) -> Baseline | None:
+def take_baseline(context: Context) -> Baseline | None:
     """Return the cluster's current state, or None for a CIB file or a cluster that cannot be read."""
     with suppress(HashellError):
-        if not session.is_file:
-            return Baseline(session.cib(), session.board())
+        if not context.is_file:
+            return Baseline(context.cib(), context.board())
     return None
 
 
 def wait_for_transition(
-    session: Session, baseline: Baseline | None, seconds: float = DEFAULT_SECONDS, goals: Sequence[Goal] | None = None
+    context: Context, baseline: Baseline | None, seconds: float = DEFAULT_SECONDS, goals: Sequence[Goal] | None = None
 ) -> ExitCode:
     """Wait until the DC is idle, and return TIMEOUT if it stays busy. A CIB file needs no waiting.
 
     Raises HashellError if a failure since `baseline` has left a resource down or a node fenced. Unless `goals` is None,
     it also does if one of them is unmet, or if a resource that was changed since `baseline` is not as configured.
     """
-    if session.is_file:
+    if context.is_file:
         return ExitCode.OK
-    session.note(f"waiting for the cluster to settle, at most {seconds:.0f} s")
+    context.note(f"waiting for the cluster to settle, at most {seconds:.0f} s")
     if goals is not None and baseline is not None:
-        goals = [*goals, *derive_goals(baseline.cib.root, session.run(session.cluster().newest()))]
+        goals = [*goals, *derive_goals(baseline.cib.root, context.run(context.cluster().newest()))]
     seen: list[str] = []
 
     def on_wait(state: str) -> None:
         words = _STATES.get(state, state)
         if seen[-1:] != [words]:
             seen.append(words)
-            session.note(f"  {words}")
+            context.note(f"  {words}")
 
     deadline, idle_since = time.monotonic() + seconds, None
-    while session.run(follow_transition(session.cluster(), deadline - time.monotonic(), on_state=on_wait)):
-        cib = session.cib()
+    while context.run(follow_transition(context.cluster(), deadline - time.monotonic(), on_state=on_wait)):
+        cib = context.cib()
         _refuse_stalled_transition(cib)
-        board, idle_since = session.board(), idle_since or time.monotonic()
+        board, idle_since = context.board(), idle_since or time.monotonic()
         unmet = find_unmet_goals(cib, board, goals or ())
         if unmet and all(each.is_pending for each in unmet) and time.monotonic() < idle_since + _PENDING_SECONDS:
             on_wait(f"{unmet[0].message} yet")
             continue
-        session.note("the cluster has settled")
+        context.note("the cluster has settled")
         if baseline is not None:
-            _refuse_new_fencing(session, baseline.board, board)
+            _refuse_new_fencing(context, baseline.board, board)
             _refuse_new_failures(baseline.board, board)
         if unmet:
             errors = (
@@ -92,7 +92,7 @@ def wait_for_transition(
             )
             raise HashellError(*(error.diagnostics[0] for error in errors))
         return ExitCode.OK
-    session.tell(
+    context.tell(
         Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows the pending actions")
     )
     return ExitCode.TIMEOUT
@@ -111,14 +111,14 @@ def _refuse_stalled_transition(cib: Cib) -> None:
         )
 
 
-def _refuse_new_fencing(session: Session, before: Board, after: Board) -> None:
+def _refuse_new_fencing(context: Context, before: Board, after: Board) -> None:
     """Raise HashellError if a failure since `before` got a node fenced, even though the resource is now stopped.
 
     Fencing without a preceding failure, such as of a node that never joined, is not the command's fault.
     """
     known = {(event.target, event.state, event.when) for event in before.fencing}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
-    told = session.run(FencingReasons(session.cluster()).told(new)) if new else ()
+    told = context.run(FencingReasons(context.cluster()).told(new)) if new else ()
     blamed = [event for event in told if event.reason]
     if found := diagnose_fencing("the cluster has settled", blamed):
         raise HashellError(*found)
@@ -135,15 +135,15 @@ def _refuse_new_failures(before: Board, after: Board) -> None:
         )
 
 
-def wait_for_startup(session: Session, seconds: float) -> ExitCode:
+def wait_for_startup(context: Context, seconds: float) -> ExitCode:
     """Wait until the cluster accepts connections, then until it is idle. Raises HashellError."""
     deadline = time.monotonic() + seconds
     while True:
         try:
-            session.cluster()
+            context.cluster()
         except HashellError as error:
             if error.exit_code != ExitCode.DISCONNECT or time.monotonic() > deadline:
                 raise
             time.sleep(_POLL_SECONDS)
         else:
-            return wait_for_transition(session, take_baseline(session), max(1.0, deadline - time.monotonic()))
+            return wait_for_transition(context, take_baseline(context), max(1.0, deadline - time.monotonic()))

@@ -1,4 +1,4 @@
-"""The cluster actions that the monitor offers, and the CIB edits that implement them."""
+"""The cluster actions of the API and the monitor, and the CIB edits that implement them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import Refused
+from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
 from hashell.client.undo.change import Change, revert_changes
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import nodes, placement, roles, values
@@ -36,7 +38,7 @@ def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
     table: dict[str, Callable[[Cib], object]] = {
         "move": lambda cib: placement.prefer(cib, subject, argument),
         "ban": lambda cib: placement.ban(cib, subject, argument),
-        "clear": lambda cib: placement.clear(cib, subject),
+        "clear": lambda cib: placement.clear(cib, subject, argument),
         "start": lambda cib: roles.set_target_role(cib, subject, "Started", follow=False),
         "stop": lambda cib: roles.set_target_role(cib, subject, "Stopped"),
         "promote": lambda cib: roles.set_promotion(cib, subject, "Promoted"),
@@ -45,6 +47,13 @@ def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
         "maintenance": lambda cib: _set_maintenance(cib, subject, argument == "on"),
     }
     return table.get(action.verb)
+
+
+async def clear_overriding_attribute(cluster: Cluster, action: Action) -> None:
+    """Remove the transient node attribute that would override a standby or maintenance action."""
+    if action.verb in ("standby", "maintenance"):
+        clear = clear_transient if action.argument == "off" else clear_transient_if_false
+        await clear(cluster, action.subject, action.verb)
 
 
 def check_possible(action: Action, cib: _Element) -> None:

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 from lxml import etree
 
+from hashell.api.goals import Goal, State
+from hashell.api.waiting import Baseline, wait_for_transition
 from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.goals import Goal, State
-from hashell.shell.waiting import Baseline, wait_for_transition
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from tests.status.board.test_inactive_resources import without

@@ -1,0 +1,108 @@
+"""Plans and runs the everyday actions on resources and nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from copy import deepcopy
+
+from lxml import etree
+
+from hashell.api.action_edits import Action, cib_edit_for, clear_overriding_attribute
+from hashell.api.caller import Caller
+from hashell.api.goals import Goal, State
+from hashell.api.moves import move_and_wait, prepare_move
+from hashell.api.names import require_known
+from hashell.api.plans import Risk, authorize, build_plan, list_changes
+from hashell.api.results import ACTIONS, DISRUPTIONS, Change, Plan
+from hashell.api.steps import find_risks, predict_steps
+from hashell.api.waiting import take_baseline
+from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencing.coverage import fencing_gap_warnings
+from hashell.grammar.cib import Cib
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.nodes import find_transient_pairs
+from hashell.model.values.scalars import is_true
+from hashell.status.board.build import build_board
+from hashell.status.simulation.cleared_failures import without_failures
+
+Element = etree._Element
+
+_GOALS = {"start": State.STARTED, "stop": State.STOPPED, "cleanup": State.CONFIGURED, "standby": State.STANDBY}
+
+
+class ActionRequest:
+    """One of ACTIONS with its arguments. The constructor and every method may raise HashellError."""
+
+    def __init__(self, caller: Caller, verb: str, target: str, node: str) -> None:
+        if verb not in ACTIONS:
+            raise failed(f"unknown action '{verb}'", f"actions: {' '.join(ACTIONS)}", reason="invalid-value")
+        if node and verb not in ("move", "clear", "cleanup"):
+            raise failed(f"{verb} takes no further node", "name only its target", reason="unexpected-argument")
+        cib = caller.cib()
+        require_known(cib, [target if verb == "cleanup" else "", *filter(None, [node])])
+        if verb in ("standby", "online"):
+            target = cib.node(target).get("uname", target)
+            self._actions = [Action("standby", target, "on" if verb == "standby" else "off")]
+        else:
+            self._actions = [Action(verb, name, node) for name in cib.expand_tags([target])]
+        self._caller, self._verb, self._target, self._node, self._before = caller, verb, target, node, cib.root
+        self._move = prepare_move(caller, target, node) if verb == "move" else None
+
+    def plan(self) -> Plan:
+        """Return the effects that the action would have."""
+        caller, before = self._caller, self._before
+        after = Configuration(
+            without_failures(before, self._target, self._node) if self._verb == "cleanup" else deepcopy(before)
+        )
+        self._edit(after)
+        changes = [*list_changes(Configuration(before), after), *self._list_status_changes(after.root)]
+        if is_acl_filtered(before) and not caller.is_file:
+            return build_plan(
+                changes, (), [Warned(message="ACLs hide part of the cluster, so the effects are unknown")]
+            )
+        risks = [Risk(message=text) for text in find_risks(caller, before, after.root)]
+        notes = [] if self._move else after.notes  # the note of a move assumes that its constraint stays
+        return build_plan(
+            changes,
+            predict_steps(caller, before, after.root),
+            [*risks, *fencing_gap_warnings(before, after.root), *notes],
+        )
+
+    def run(self, expect: str, wait: float) -> None:
+        """Carry the action out if its plan is the expected one, and wait up to `wait` seconds for its effect."""
+        caller, connection = self._caller, self._caller.connection
+        caller.plan = self.plan()
+        authorize(caller.plan, DISRUPTIONS, expect)
+        baseline = take_baseline(caller) if wait else None
+        if self._move and self._move.origins and baseline:
+            move_and_wait(caller, self._move, wait)
+            caller.is_committed = True
+            return
+        if self._verb == "cleanup":
+            connection.result_of(caller.cluster().cleanup(self._target, self._node))
+        elif caller.plan.changed:
+            caller.tell(*connection.change(self._edit)[1].notes)
+            connection.result_of(clear_overriding_attribute(caller.cluster(), self._actions[0]))
+        else:
+            connection.check_stored()
+        caller.is_committed = True
+        state = _GOALS.get(self._verb)
+        caller.wait(baseline, wait, [Goal(action.subject, state) for action in self._actions] if state else [])
+
+    def _edit(self, cib: Cib) -> None:
+        for action in self._actions:
+            if edit := self._move.edit if self._move else cib_edit_for(action):
+                edit(cib)
+
+    def _list_status_changes(self, after: Element) -> Iterator[Change]:
+        if self._verb == "cleanup":
+            old, new = (
+                {(f.resource, f.operation, f.node) for f in build_board(cib).failures} for cib in (self._before, after)
+            )
+            for resource, operation, node in sorted(old - new):
+                yield Change(resource, "failure", "delete", f"{operation} of {resource} failed on {node}", "")
+        elif self._verb in ("standby", "online"):
+            for pair in find_transient_pairs(self._before, self._target, "standby"):
+                if self._verb == "online" or not is_true(pair.get("value")):
+                    yield Change(self._target, "attribute", "delete", f"standby={pair.get('value')} until reboot", "")

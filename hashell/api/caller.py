@@ -1,0 +1,108 @@
+"""The context of API calls, which collects messages instead of printing them and never prompts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
+
+from hashell.api.context import Context
+from hashell.api.conversion import convert_diagnostics
+from hashell.api.errors import Incomplete, Refused, with_exit_code
+from hashell.api.goals import Goal
+from hashell.api.results import Plan, Result
+from hashell.api.waiting import Baseline, wait_for_transition
+from hashell.client.connection import Connection
+from hashell.client.diagnostics import NeedsLiveCluster, failed
+from hashell.client.source import Source
+from hashell.model.cib import acl
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
+
+
+class Caller(Context):
+    """The connection and rights of one API user, and the state of the current call."""
+
+    def __init__(
+        self,
+        environ: Mapping[str, str],
+        source: Source,
+        *,
+        user: str = "",
+        read_only: bool = False,
+        local: bool = False,
+        on_progress: Callable[[str], None] = lambda message: None,
+    ) -> None:
+        self.connection = Connection(lambda: environ, self.tell, lambda: source, user=user, is_local=local)
+        self.read_only = read_only
+        self.messages: list[Diagnostic] = []
+        self.plan: Plan | None = None  #: the plan that the call has begun to carry out
+        self.is_committed = False
+        self._on_progress = on_progress
+        self._change_count = 0
+
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        self.messages += diagnostics
+
+    def note(self, message: str) -> None:
+        self._on_progress(message)
+
+    def out(self, text: str) -> None:
+        self._on_progress(text)
+
+    def insist(self, question: str) -> bool:
+        return False
+
+    def take_messages(self) -> list[Diagnostic]:
+        """Return the collected messages and forget them."""
+        messages, self.messages = self.messages, []
+        return messages
+
+    def begin(self) -> None:
+        """Begin a call. A lost connection is reopened, because its copy of the CIB is stale. Raises HashellError."""
+        self.messages, self.plan, self.is_committed = [], None, False
+        self._change_count = self.connection.change_count
+        if self.connection.opened is not None:
+            try:
+                self.connection.result_of(self.cluster().alive())
+            except HashellError:
+                self.connection.end()
+        if self.is_file and self.connection.user and acl.applies_to(self.cib().root, self.connection.user):
+            raise HashellError(NeedsLiveCluster(what="enforcing ACLs"))
+
+    @contextmanager
+    def changing(self, purpose: str) -> Iterator[None]:
+        """Wrap a call that changes the cluster. An error after the first change becomes Incomplete."""
+        if self.read_only:
+            raise deny(f"cannot run {purpose}: this connection is read-only")
+        self.connection.purpose = purpose
+        self.begin()
+        try:
+            recording = self.cluster().without_record() if self.connection.is_local else nullcontext()
+            with recording, self.connection.deferring_caveats():
+                yield
+        except HashellError as error:
+            if self.connection.change_count > self._change_count:
+                raise Incomplete(error, self.build_result()) from None
+            if self.messages and not isinstance(error, Refused):
+                raise HashellError(*error.diagnostics, *self.messages, exit_code=error.exit_code) from None
+            raise
+
+    def build_result(self) -> Result:
+        """Return the outcome of the current call so far."""
+        plan, changed = self.plan, self.connection.change_count > self._change_count
+        assert plan is not None
+        messages = tuple(dict.fromkeys((*plan.diagnostics, *convert_diagnostics(self.messages))))
+        return Result(
+            changed, changed and self.is_committed, plan.id, plan.changes, plan.steps, plan.kept, plan.extra, messages
+        )
+
+    def wait(self, baseline: Baseline | None, seconds: float, goals: Sequence[Goal]) -> None:
+        """Wait until the cluster has reached the goals, unless `seconds` is 0. Raises HashellError if it does not."""
+        if seconds and wait_for_transition(self, baseline, seconds, goals) is ExitCode.TIMEOUT:
+            warning = self.messages.pop()
+            raise with_exit_code(failed(warning.text(), warning.remedy(), reason="timed-out"), ExitCode.TIMEOUT)
+
+
+def deny(message: str, hint: str = "") -> HashellError:
+    """Return the error for a request that exceeds the caller's rights."""
+    return with_exit_code(failed(message, hint, reason="permission-denied"), ExitCode.INSUFFICIENT_PRIV)

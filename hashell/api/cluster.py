@@ -1,0 +1,206 @@
+"""The entry point of the API: `connect` and the methods of a connected cluster."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterator, Mapping
+from pathlib import Path
+from typing import Self
+
+from hashell.api.actions import ActionRequest
+from hashell.api.caller import Caller
+from hashell.api.convergence import converge
+from hashell.api.conversion import convert_board, convert_explanation, convert_report
+from hashell.api.events import follow_events
+from hashell.api.proposal import TextRequest, propose
+from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
+from hashell.authoring.desired.edited_text import compute_revision, render_editable
+from hashell.authoring.workspace import Workspace
+from hashell.client.source import FileSource, Source, find_source
+from hashell.model.cib import acl
+
+#: Statements in the crm language, or several such texts by file name.
+Text = str | Mapping[str, str]
+FilePath = str | os.PathLike[str]
+
+
+def connect(
+    *,
+    file: FilePath | None = None,
+    node: str = "",
+    source: Source | None = None,
+    user: str = "",
+    read_only: bool = False,
+    local: bool = False,
+) -> Cluster:
+    """Connect to a CIB file, an embedded node or, by default, the cluster that the shell would use.
+
+    user: apply the CIB ACLs of this user. That needs root or hacluster, and restricts nothing without enable-acl.
+    read_only: refuse all changes.
+    local: for requests from the network. Use no SSH, query no fence device, inspect no path that a text names, and
+    keep no rollback record.
+    source: an internal alternative to `file` and `node`, for hashell's own front ends.
+    """
+    environ = {**os.environ, **({"HASHELL_TALK_TO": node} if node else {})}
+    if file is not None:
+        source = FileSource(Path(file).absolute())
+    if isinstance(source, FileSource):
+        environ["CIB_file"] = str(source.path)
+    return Cluster(Caller(environ, source or find_source(environ), user=user, read_only=read_only, local=local))
+
+
+class Cluster:
+    """A connection, for one thread at a time. Methods never print or prompt, and raise HashellError on failure.
+
+    In all changing methods, `expect` is the id of the only acceptable plan, and `wait` is the number of seconds to wait
+    for the requested state. With 0, they return after the commit.
+    """
+
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
+        try:
+            caller.begin()
+        except BaseException:
+            self.close()
+            raise
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Disconnect."""
+        self._caller.connection.close()
+
+    def _begin(self) -> Caller:
+        self._caller.begin()
+        return self._caller
+
+    def status(self) -> Status:
+        """Return the nodes, resources and problems."""
+        return convert_board(self._begin().board_with_membership())
+
+    def health(self) -> Health:
+        """Check whether a failover would work now. This can take many seconds."""
+        from hashell.health.context import Scope
+        from hashell.health.runner import check_health
+
+        connection = self._begin().connection
+        return convert_report(
+            check_health(connection, Scope(peers=not connection.is_local, devices=not connection.is_local))
+        )
+
+    def why(self, name: str, node: str = "") -> Explanation:
+        """Explain the state of a resource or node or, with `node`, why a resource does or does not run there."""
+        from hashell.api.explanations import explain_state
+
+        explanation = explain_state(self._begin(), [name, node] if node else [name])
+        return convert_explanation(explanation, self._caller.take_messages())
+
+    def events(self, *, timeout: float | None = None) -> Iterator[Event]:
+        """Return the events of the next `timeout` seconds, by default without end.
+
+        Events are differences between states, so a state that passes between two iterations is not reported.
+        """
+        return follow_events(self._begin(), timeout)
+
+    def has_acls(self) -> bool:
+        """Return whether the cluster enforces ACLs."""
+        options = self._begin().cib().root.find("configuration/crm_config")
+        return options is None or acl.is_enabled(options)
+
+    def configuration(self) -> Configuration:
+        """Return the configuration as masked text, for display or for `edit`."""
+        text = render_editable(Workspace(self._begin().connection, self._caller).config)
+        return Configuration(text, compute_revision(text))
+
+    def plan(self, text: Text, *, prune: bool = False, secrets: FilePath | None = None, force: bool = False) -> Plan:
+        """Return the effects that `apply` would have."""
+        return propose(self._begin(), _build_request(text, prune, secrets, force)).plan
+
+    def apply(
+        self,
+        text: Text,
+        *,
+        prune: bool = False,
+        secrets: FilePath | None = None,
+        force: bool = False,
+        allow: Collection[str] = (),
+        expect: str = "",
+        wait: float = 0,
+    ) -> Result:
+        """Create or update the objects that the text defines, keeping the settings of operators and agents.
+
+        prune: delete all other objects. Running resources are stopped first, which blocks even without `wait`.
+        secrets: a directory with the value of each `lrm://` in RESOURCE/PARAMETER.
+        force: accept validation errors and risks.
+        allow: the DISRUPTIONS that the change may cause. Any other raises Refused.
+        """
+        return self._converge("apply", _build_request(text, prune, secrets, force), allow, expect, wait)
+
+    def plan_edit(self, text: str, revision: str) -> Plan:
+        """Return the effects that `edit` would have."""
+        return propose(self._begin(), TextRequest({"": text}, revision)).plan
+
+    def edit(
+        self, text: str, revision: str, *, allow: Collection[str] = (), expect: str = "", wait: float = 0
+    ) -> Result:
+        """Replace the configuration with an edited `configuration().text`, unless it has changed since `revision`.
+
+        Omitted objects are deleted as with `prune`, and masked secrets keep their values.
+        """
+        return self._converge("edit", TextRequest({"": text}, revision), allow, expect, wait)
+
+    def _converge(self, purpose: str, request: TextRequest, allow: Collection[str], expect: str, wait: float) -> Result:
+        with self._caller.changing(purpose):
+            converge(self._caller, request, [allow] if isinstance(allow, str) else allow, expect, wait)
+        return self._caller.build_result()
+
+    def plan_action(self, action: str, target: str, node: str = "") -> Plan:
+        """Return the effects that one of ACTIONS would have on the resource or node `target`."""
+        return ActionRequest(self._begin(), action, target, node).plan()
+
+    def run_action(self, action: str, target: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:
+        """Run one of ACTIONS by its name."""
+        with self._caller.changing(f"{action} {target}".strip()):
+            ActionRequest(self._caller, action, target, node).run(expect, wait)
+        return self._caller.build_result()
+
+    def start(self, resource: str, *, expect: str = "", wait: float = 0) -> Result:
+        """Start a resource, or those of a tag. Members that were stopped individually stay stopped."""
+        return self.run_action("start", resource, expect=expect, wait=wait)
+
+    def stop(self, resource: str, *, expect: str = "", wait: float = 0) -> Result:
+        """Stop a resource, or those of a tag."""
+        return self.run_action("stop", resource, expect=expect, wait=wait)
+
+    def move(self, resource: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:
+        """Move a resource or its promoted role to `node`, by default to any other.
+
+        With `wait`, the constraint is removed afterwards unless the resource would move back. Otherwise it stays until
+        `clear`.
+        """
+        return self.run_action("move", resource, node, expect=expect, wait=wait)
+
+    def clear(self, resource: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:
+        """Remove a resource's move and ban constraints."""
+        return self.run_action("clear", resource, node, expect=expect, wait=wait)
+
+    def cleanup(self, resource: str = "", node: str = "", *, expect: str = "", wait: float = 0) -> Result:
+        """Clear failures, by default of all resources on all nodes."""
+        return self.run_action("cleanup", resource, node, expect=expect, wait=wait)
+
+    def standby(self, node: str, *, expect: str = "", wait: float = 0) -> Result:
+        """Move all resources off a node."""
+        return self.run_action("standby", node, expect=expect, wait=wait)
+
+    def online(self, node: str, *, expect: str = "", wait: float = 0) -> Result:
+        """End a node's standby."""
+        return self.run_action("online", node, expect=expect, wait=wait)
+
+
+def _build_request(text: Text, prune: bool, secrets: FilePath | None, force: bool) -> TextRequest:
+    directory = None if secrets is None else Path(os.path.expanduser(secrets))
+    return TextRequest({"": text} if isinstance(text, str) else text, prune=prune, secrets=directory, force=force)

@@ -1,0 +1,61 @@
+"""The base of a shell session and of an API connection: access to the cluster, and a sink for messages."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Coroutine
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from hashell.client.connection import Connection
+from hashell.client.diagnostics import Note
+from hashell.model.diagnostics import Diagnostic
+
+if TYPE_CHECKING:
+    from hashell.client.cluster import Cluster
+    from hashell.grammar.cib import Cib
+    from hashell.status.board.views import Board
+
+T = TypeVar("T")
+
+
+class Context(ABC):
+    """The first argument of the operations that the front ends share."""
+
+    connection: Connection
+
+    @abstractmethod
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        """Report errors, warnings and notes."""
+
+    def note(self, message: str) -> None:
+        """Report progress."""
+        self.tell(Note(message=message))
+
+    def run(self, work: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine to completion and return its result."""
+        return self.connection.run(work)
+
+    def cluster(self) -> Cluster:
+        """Return the cluster connection, opened on first use. Raises HashellError."""
+        return self.connection.cluster()
+
+    def cib(self) -> Cib:
+        """Return the current CIB. Raises HashellError."""
+        return self.connection.cib()
+
+    def board(self) -> Board:
+        """Return the current cluster status. Raises HashellError."""
+        from hashell.status.board.build import read_board
+
+        return self.connection.result_of(read_board(self.cluster()))
+
+    def board_with_membership(self) -> Board:
+        """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
+        from hashell.status.board.build import read_with_ring
+
+        return self.connection.result_of(read_with_ring(self.cluster()))
+
+    @property
+    def is_file(self) -> bool:
+        """Whether the cluster is a CIB file."""
+        return not self.cluster().live

@@ -1,0 +1,114 @@
+"""Carries out a change of the configuration: stop the resources to delete, deliver secrets, commit, wait.
+
+Each step is planned from the cluster's current state and leaves a valid configuration, so an interrupted run needs no
+journal: the next run does what remains.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+
+from lxml import etree
+
+from hashell.api.caller import Caller
+from hashell.api.errors import with_exit_code
+from hashell.api.goals import Goal, State
+from hashell.api.plans import authorize, summarize_changes
+from hashell.api.proposal import Proposal, TextRequest, build_stopping_cib, propose
+from hashell.api.results import DISRUPTIONS, Plan
+from hashell.api.waiting import take_baseline
+from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.desired.edited_text import compute_revision, render_editable
+from hashell.client.diagnostics import Conflict, failed
+from hashell.client.progress import DEFAULT_SECONDS
+from hashell.client.source import LiveSource
+from hashell.deploy.secrets.changes import ClusterSecrets
+from hashell.grammar.configuration import Configuration
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+
+_ATTEMPTS = 10
+
+
+def check_disruption_names(allow: Collection[str]) -> None:
+    """Raise HashellError unless all names are in DISRUPTIONS."""
+    if unknown := sorted(set(allow) - DISRUPTIONS):
+        error = failed(
+            f"cannot allow '{unknown[0]}'", f"expected {', '.join(sorted(DISRUPTIONS))}", reason="invalid-value"
+        )
+        raise with_exit_code(error, ExitCode.USAGE)
+
+
+def converge(caller: Caller, request: TextRequest, allow: Collection[str], expect: str, wait: float) -> None:
+    """Make the configuration match a request. Raises HashellError.
+
+    A commit succeeds only on the configuration that it was planned for. After a concurrent change, the request is
+    planned and authorized again.
+    """
+    check_disruption_names(allow)
+    source, is_locked = caller.cluster().source, False
+    baseline = take_baseline(caller) if wait else None
+    begun: Plan | None = None  # the plan for which resources have been stopped
+    with ExitStack() as stack:
+        for _ in range(_ATTEMPTS):
+            proposal = propose(caller, request)
+            if begun is not None:
+                _require_remainder(begun, proposal.plan, is_exact=bool(expect))
+            authorize(proposal.plan, allow, "" if begun else expect, accept_risks=request.force or bool(expect))
+            caller.plan = begun or proposal.plan
+            if proposal.secrets.changes and isinstance(source, LiveSource) and not is_locked:
+                stack.enter_context(ClusterSecrets(caller.connection, source.settings, caller.tell).lock())
+                is_locked = True
+                continue  # the files were read without the lock
+            try:
+                if proposal.to_stop and not caller.is_file:
+                    request = _stop_resources(caller, request, proposal, wait or DEFAULT_SECONDS)
+                    begun = caller.plan
+                    continue
+                proposal.secrets.deliver(partial(_commit, caller, proposal.before, proposal.after))
+                break
+            except HashellError as error:
+                if not isinstance(error.diagnostics[0], Conflict):
+                    raise
+        else:
+            cause = failed("other clients keep changing the configuration", "try again", reason="concurrent-change")
+            raise with_exit_code(cause, ExitCode.OLD)
+    caller.is_committed = True
+    caller.wait(baseline, wait, [Goal(name, State.CONFIGURED) for name in proposal.named if request.revision is None])
+
+
+def _commit(caller: Caller, before: etree._Element, after: etree._Element) -> None:
+    if after is before:
+        caller.connection.check_stored()
+    else:
+        caller.connection.result_of(caller.cluster().commit(before, after))
+
+
+def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, seconds: float) -> TextRequest:
+    """Stop the resources that will be deleted. Return the request, with a revision that includes this change."""
+    stopping, baseline = build_stopping_cib(proposal.before, proposal.to_stop), take_baseline(caller)
+    caller.note(f"stopping {' '.join(proposal.to_stop)} before the deletion")
+    _commit(caller, proposal.before, stopping)
+    caller.wait(baseline, seconds, [Goal(name, State.STOPPED) for name in proposal.to_stop])
+    if request.revision is None:
+        return request
+    text = render_editable(Configuration(stopping, ClusterAgents(caller.connection)))
+    return replace(request, revision=compute_revision(text))
+
+
+def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> None:
+    """Raise HashellError if the remaining plan makes other changes or, with `is_exact`, disrupts other resources."""
+    old, new = (
+        {(step.disruption, step.resource) for step in plan.steps if step.disruption} for plan in (approved, remaining)
+    )
+    if not set(summarize_changes(remaining.changes)) <= set(summarize_changes(approved.changes)) or (
+        is_exact and not new <= old
+    ):
+        raise failed(
+            "the plan changed while resources were being stopped for their deletion",
+            "they stay stopped; review the new plan and apply it",
+            reason="plan-changed",
+        )

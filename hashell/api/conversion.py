@@ -1,0 +1,120 @@
+"""Converts internal data to the results of the API, and masks secrets in its texts. Does no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
+from hashell.api import results
+from hashell.authoring.desired.masking import mask_text
+from hashell.model.diagnostics import Diagnostic, Place, printable
+from hashell.status.board.notices import notices_of
+from hashell.status.board.problems import problems_of
+
+if TYPE_CHECKING:
+    from hashell.health.results import Report
+    from hashell.model.events import Event
+    from hashell.status.board.problem import Problem
+    from hashell.status.board.views import Board
+    from hashell.status.why.answer import Cause, Explanation
+
+
+def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Message, ...]:
+    """Return the distinct messages, without the source lines that they quote."""
+    messages = []
+    for each in diagnostics:
+        place = each.place or Place()
+        text, remedy = (printable(mask_text(text)) for text in (each.text(), each.remedy()))
+        messages.append(
+            results.Message(
+                each.code, each.stable_reason(), str(each.severity), text, remedy, place.file, place.line, place.column
+            )
+        )
+    return tuple(dict.fromkeys(messages))
+
+
+def convert_board(board: Board) -> results.Status:
+    """Return the status that a board shows."""
+    return results.Status(
+        name=board.cluster_name,
+        dc=board.dc,
+        quorum=board.have_quorum,
+        maintenance=board.maintenance,
+        partial=board.partial,
+        version=".".join(map(str, board.version)),
+        nodes=tuple(
+            results.Node(n.name, n.state, n.kind, n.dc, n.standby, n.maintenance, tuple(board.on(n.name)))
+            for n in board.nodes
+        ),
+        resources=tuple(_convert_resources(board)),
+        problems=tuple(map(_convert_problem, problems_of(board))),
+        notices=tuple(map(_convert_problem, notices_of(board))),
+    )
+
+
+def _convert_resources(board: Board) -> Iterator[results.Resource]:
+    path = [""]
+    for view in board.resources:
+        path[view.depth + 1 :] = [view.key]
+        yield results.Resource(
+            key=view.key,
+            id=view.id,
+            parent=path[-2],
+            depth=view.depth,
+            kind=view.kind,
+            agent=view.agent,
+            role=view.role,
+            state=view.state,
+            nodes=view.nodes,
+            target_role=view.target_role,
+            managed=view.managed,
+            failed=view.failed,
+            problem=view.problem,
+            flags=tuple(view.flags()),
+        )
+
+
+def _convert_problem(problem: Problem) -> results.Problem:
+    severity = "note" if problem.notice else "error" if problem.grave else "warning"
+    text, remedy = mask_text(problem.text), mask_text(problem.remedy)
+    return results.Problem(severity, problem.kind, problem.subject, problem.node, text, remedy, problem.since)
+
+
+def convert_event(event: Event) -> results.Event:
+    """Return the public form of an event."""
+    text = mask_text(event.text)
+    return results.Event(
+        event.id.value, event.when, event.kind, event.subject, event["node"], event["state"], text, event.bad
+    )
+
+
+def convert_report(report: Report) -> results.Health:
+    """Return the public form of the health checks' results."""
+    checks = ({name: mask_text(value) for name, value in check.as_dict().items()} for check in report.checks)
+    return results.Health(str(report.state), tuple(results.Check(**fields) for fields in checks))
+
+
+def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic] = ()) -> results.Explanation:
+    """Return the public form of an explanation, whose lines begin with the warnings."""
+    answers = tuple(
+        results.Answer(
+            each.question, mask_text(each.text), _convert_causes(each.causes), tuple(map(mask_text, each.output))
+        )
+        for each in explanation.answers
+    )
+    lines = [*map(str, warnings), *explanation.lines()]
+    return results.Explanation(explanation.resource, explanation.node, answers, tuple(map(mask_text, lines)))
+
+
+def _convert_causes(causes: Iterable[Cause]) -> tuple[results.Cause, ...]:
+    return tuple(
+        results.Cause(
+            str(each.kind),
+            mask_text(each.text),
+            each.id,
+            each.node,
+            mask_text(each.remedy),
+            _convert_causes(each.because),
+        )
+        for each in causes
+    )

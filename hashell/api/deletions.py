@@ -1,0 +1,36 @@
+"""Checks that apply to every change that deletes objects by omitting them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from hashell.client.diagnostics import failed
+
+if TYPE_CHECKING:
+    from hashell.grammar.tree import Statement
+    from hashell.status.board.views import Board
+
+
+def refuse_deleting_unclean(board: Board, gone: Collection[str]) -> None:
+    """Raise HashellError if the connection resource of an UNCLEAN remote node is being deleted.
+
+    The cluster would forget the resources that may still run there, and start them elsewhere.
+    """
+    for node in board.nodes:
+        if node.name in gone and node.kind == "remote" and node.state == "UNCLEAN":
+            raise failed(
+                f"node {node.name} is UNCLEAN: resources may still run there, and would be started elsewhere",
+                f"make sure that it is off, then: node clearstate {node.name}",
+                reason="node-unclean",
+            )
+
+
+def refuse_empty_input(statements: Collection[Statement]) -> None:
+    """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
+    if not statements:
+        raise failed(
+            "the input is empty: nothing was changed",
+            "to delete objects, use `configure delete` or `configure erase`",
+            reason="empty-configuration",
+        )

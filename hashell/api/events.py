@@ -1,0 +1,46 @@
+"""Follows a running cluster and derives events from its successive states."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Iterator
+
+from hashell.api.context import Context
+from hashell.api.conversion import convert_event
+from hashell.api.results import Event
+from hashell.client.diagnostics import NeedsLiveCluster
+from hashell.model.diagnostics import HashellError
+from hashell.status.board.snapshot import Snapshot
+from hashell.status.live.events import events_between
+from hashell.status.live.reader import Reader
+
+#: Fencing, a lost connection and the changes that an ACL user may see cause no notification.
+_POLL_SECONDS = 1.0
+
+
+def follow_events(context: Context, timeout: float | None) -> Iterator[Event]:
+    """Return the events from this call on, not only from the first iteration. Both may raise HashellError."""
+    if context.is_file:
+        raise HashellError(NeedsLiveCluster(what="following events"))
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    reader, changed = Reader(), threading.Event()
+    context.cluster().on_change(changed.set)
+
+    def read() -> Snapshot:
+        changed.clear()
+        context.run(context.cluster().alive())
+        return reader.read(context.cib().root, tuple(context.run(context.cluster().fencing_history())))
+
+    def follow(old: Snapshot) -> Iterator[Event]:
+        while context.connection.opened is not None:
+            left = deadline - time.monotonic()
+            changed.wait(min(left, _POLL_SECONDS))
+            new = read()
+            yield from map(convert_event, events_between(old.board, new.board, new.when, new.cib))
+            if left <= 0:
+                return
+            old = new
+
+    return follow(read())

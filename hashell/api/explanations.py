@@ -1,0 +1,75 @@
+"""Collects the cluster's state for `why`, and explains a resource, node or voter."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from hashell.api.context import Context
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.source import LiveSource
+from hashell.client.waits import read_waits
+from hashell.status.board.acl_filter import is_partial
+from hashell.status.board.fencing_problems import STARTING
+from hashell.status.fencingreasons import ask_fencing_history
+from hashell.status.history.replay import replay_of
+from hashell.status.ring.advice import CANNOT_JOIN
+from hashell.status.ring.lease import expected_lease
+from hashell.status.ring.peers import inspect_absent_nodes
+from hashell.status.ring.services import read_excluded_nodes, read_membership, voters_of
+from hashell.status.why import explain
+from hashell.status.why.answer import Answer, Cause, Explanation
+from hashell.status.why.controller_waits import add_waits
+from hashell.status.why.excluded_nodes import mark_excluded_nodes
+from hashell.status.why.node_explanation import explain_node, explain_voter, is_node
+
+
+def explain_state(context: Context, names: list[str], *, thorough: bool = False) -> Explanation:
+    """Explain NODE or RESOURCE [NODE], and report related warnings. Raises HashellError.
+
+    thorough: also inspect hosts that were not asked about, which can take seconds.
+    """
+    cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
+    if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
+        raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
+    excluded = _warn_of_absences(context, names, thorough) if is_live else ()
+    if thorough and isinstance(source, LiveSource) and not source.settings.embedded:
+        from hashell.health.latent_faults import find_latent_faults
+
+        faults = find_latent_faults(context.connection, names[0].partition("@")[0])
+        context.tell(*(Warned(message=fault.text) for fault in faults))
+    waits = context.run(read_waits(source)) if is_live else ()
+    if len(names) == 1 and is_node(cib, names[0]):
+        may_read_logs = is_live and not context.connection.is_local and not context.connection.user
+        records = replay_of(source).records if may_read_logs else None
+        explanation = explain_node(cib, names[0], context.board().fencing, records=records)
+        return add_waits(mark_excluded_nodes(explanation, excluded), cib, waits)
+    if len(names) == 1 and all(each.get("id") != names[0] for each in cib.iterfind("configuration/resources//*")):
+        voters = context.run(voters_of(source))
+        if names[0] in voters:
+            return mark_excluded_nodes(explain_voter(names[0], here=voters[names[0]]), excluded)
+    fencing = context.run(ask_fencing_history(context.cluster())) if is_live else ()
+    lease = context.run(expected_lease(source if is_live else None))
+    lines = explain(cib, *names, form="json", lease=lease, fencing=fencing, waits=waits, excluded=excluded)
+    return json.loads("\n".join(lines), object_hook=_decode)
+
+
+def _decode(fields: dict[str, Any]) -> object:
+    """Rebuild one part of an explanation from its JSON form."""
+    kind: Any = Explanation if "answers" in fields else Answer if "question" in fields else Cause
+    return kind(**{name: tuple(value) if isinstance(value, list) else value for name, value in fields.items()})
+
+
+def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set[str]:
+    """Report why nodes cannot join, and whether wait_for_all applies. Return the nodes that run but cannot join."""
+    source = context.cluster().source
+    membership = context.run(read_membership(source))
+    excluded = context.run(read_excluded_nodes(source))
+    hint = "starting it will not help: `corosync status` shows the link"
+    context.tell(*(Warned(message=CANNOT_JOIN.format(name), hint=hint) for name in excluded))
+    if not context.connection.is_local and (thorough or any(each.node in names for each in membership.absent)):
+        membership = inspect_absent_nodes(source, membership)
+    context.tell(*(Warned(message=each.explain()) for each in membership.absent if each.cause and each.node in names))
+    if membership.waits_for_all:
+        context.tell(Warned(message=membership.describe_wait(), hint="see `help Quorum`"))
+    return {*excluded, *(each.node for each in membership.absent if each.is_running)}

@@ -1,0 +1,15 @@
+"""Validation of names that may exist only in the operation history."""
+
+from __future__ import annotations
+
+from hashell.grammar.cib import Cib
+
+
+def require_known(cib: Cib, names: list[str]) -> None:
+    """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
+    ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
+    if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
+        cib.resource(names[0])
+    # Pacemaker Remote nodes have a state, and often no entry among the nodes.
+    if names[1:] and names[1] not in [e.get("uname") for e in cib.root.iterfind("status/node_state")]:
+        cib.node(names[1])

@@ -1,0 +1,115 @@
+"""Builds a plan from the differences between two configurations, and decides whether it may be carried out."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Sequence
+
+from hashell.api.conversion import convert_diagnostics
+from hashell.api.errors import Refused
+from hashell.api.results import Change, Kept, Plan, Step
+from hashell.authoring.desired.comparison import index_objects
+from hashell.authoring.desired.edited_text import compute_revision
+from hashell.authoring.desired.masking import build_masked_copy, mask_attribute
+from hashell.authoring.desired.reconciliation import Leftovers
+from hashell.authoring.desired.runtime_settings import list_volatile_pairs
+from hashell.client.diagnostics import Warned, failed
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.tree import keyword_of
+from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.diagnostics import Diagnostic
+
+_REVIEW = "review-required"
+
+
+class Risk(Warned):
+    """A warning that blocks a plan unless the caller names the plan's id."""
+
+    def stable_reason(self) -> str:
+        return _REVIEW
+
+
+def list_changes(before: Configuration, after: Configuration) -> list[Change]:
+    """Return the objects that differ, as masked statements. A change of a member does not count for its container."""
+    old, new = index_objects(before), index_objects(after)
+    keys = [
+        key
+        for key in new | old
+        if key not in old
+        or key not in new
+        or not are_elements_equal(before.normalised(old[key]), after.normalised(new[key]))
+    ]
+    if not keys:
+        return []
+    # Showing promotion scores would change the plan id whenever an agent updates one.
+    volatile = [
+        {(pair.get("id"), pair.get("value")) for pair in list_volatile_pairs(each.root)} for each in (before, after)
+    ]
+    texts = []
+    for config in (before, after):
+        masked = build_masked_copy(config, {ident for ident, _ in volatile[0] & volatile[1]})
+        objects, style = index_objects(masked), masked.style(reveal=True)
+        texts.append([masked.text_of(objects[key], style) if key in objects else "" for key in keys])
+    elements = old | new
+    return [
+        Change(
+            key.name,
+            keyword_of(elements[key]),
+            "create" if key not in old else "update" if key in new else "delete",
+            *pair,
+        )
+        for key, *pair in zip(keys, *texts)
+    ]
+
+
+def summarize_changes(changes: Iterable[Change]) -> list[tuple[str, ...]]:
+    """Return the changes in a comparable form, which stopping a resource before its deletion does not affect."""
+    return sorted(
+        (each.kind, each.id, each.action, "" if each.action == "delete" else each.before, each.after)
+        for each in changes
+    )
+
+
+def build_plan(
+    changes: Sequence[Change],
+    steps: Sequence[Step],
+    diagnostics: Sequence[Diagnostic],
+    leftovers: Leftovers | None = None,
+) -> Plan:
+    """Assemble a plan and compute its id."""
+    leftovers = leftovers or Leftovers()
+    disruptive = sorted((s.disruption, s.action, s.resource, s.origin, s.node) for s in steps if s.disruption)
+    risks = [each.text() for each in diagnostics if isinstance(each, Risk)]
+    return Plan(
+        id=compute_revision(json.dumps([summarize_changes(changes), disruptive, risks])),
+        changed=bool(changes),
+        changes=tuple(changes),
+        steps=tuple(steps),
+        disruptions=tuple(dict.fromkeys(step[0] for step in disruptive)),
+        kept=tuple(
+            Kept(name, "", "") if pair is None else Kept(name, pair.get("name", ""), mask_attribute(pair))
+            for name, pair in leftovers.kept
+        ),
+        extra=tuple(leftovers.extra),
+        diagnostics=convert_diagnostics(diagnostics),
+    )
+
+
+def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: bool = False) -> None:
+    """Raise Refused unless the plan is the expected one and all its disruptions are allowed.
+
+    An empty plan always passes, so that a request can be repeated after its reply was lost.
+    """
+    if not plan.changed:
+        return
+    if expect and expect != plan.id:
+        raise Refused(
+            failed(f"the plan is now {plan.id}, not {expect}", "review the new plan", reason="plan-changed"), plan
+        )
+    if steps := [step for step in plan.steps if step.disruption and step.disruption not in allow]:
+        effects = ", ".join(dict.fromkeys(f"{step.disruption} {step.resource or step.node}" for step in steps))
+        hint = f"to permit that: --allow {','.join(plan.disruptions)}"
+        raise Refused(failed(f"the change would {effects}", hint, reason="disruption-not-allowed"), plan)
+    risks = [each.text for each in plan.diagnostics if each.reason == _REVIEW]
+    if risks and not expect and not accept_risks:
+        raise Refused(failed("; ".join(risks), f"to accept that: --expect {plan.id}", reason="review-required"), plan)

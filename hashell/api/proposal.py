@@ -1,0 +1,173 @@
+"""Turns configuration text into a validated target CIB with its plan, without changing anything."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.api.caller import Caller, deny
+from hashell.api.deletions import refuse_deleting_unclean
+from hashell.api.errors import with_exit_code
+from hashell.api.plans import Risk, build_plan, list_changes
+from hashell.api.results import Plan, Step
+from hashell.api.secrets import SecretSync, read_secret_directory
+from hashell.api.statements import parse_files, refuse_secret_aliases, refuse_secret_values
+from hashell.api.steps import find_risks, join_transitions, predict_steps
+from hashell.authoring.deletion_checks import resources_of
+from hashell.authoring.desired.edited_text import apply_edited, compute_revision, render_editable
+from hashell.authoring.desired.reconciliation import Leftovers, reconcile
+from hashell.authoring.workspace import Workspace, downgrade_to_warning
+from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.diagnostics import Warned, failed
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.values import set_parameter
+from hashell.grammar.tree import Statement, substitute
+from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.exit_codes import ExitCode
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import is_true
+from hashell.status.board.build import build_board
+from hashell.status.board.views import Board
+from hashell.status.simulation.resulting_cib import cib_after_transition
+
+Element = etree._Element
+
+
+@dataclass(frozen=True)
+class TextRequest:
+    """Configuration text by file name. With a `revision`, it is an edited version of the whole configuration."""
+
+    files: Mapping[str, str]
+    revision: str | None = None
+    prune: bool = False
+    secrets: Path | None = None
+    force: bool = False
+
+
+@dataclass(frozen=True)
+class Proposal:
+    """A plan with the data to carry it out."""
+
+    plan: Plan
+    before: Element
+    after: Element
+    secrets: SecretSync
+    named: list[str]  #: the ids that the text defines
+    to_stop: list[str]  #: running resources that must stop before `after` deletes them
+
+
+def propose(caller: Caller, request: TextRequest) -> Proposal:
+    """Compare a request with the current configuration. Raises HashellError."""
+    workspace = Workspace(caller.connection, caller)
+    before, is_local = workspace.config.root, caller.connection.is_local
+    if is_acl_filtered(before) and not caller.is_file:
+        raise deny("cannot compute a plan: ACLs hide part of the cluster", "the user needs read access to /cib")
+    if request.secrets is not None and is_local:
+        raise deny("this connection cannot copy secrets", "run `hashell apply --secrets` on a node")
+    statements, leftovers = _build_target(workspace, request)
+    after, named = workspace.config.root, [each.id for each in statements if not each.is_node]
+    if is_local:
+        refuse_secret_values(statements if caller.read_only else ())
+        refuse_secret_aliases(before, after)
+    if workspace.pending:
+        _validate(caller, workspace, statements, force=request.force)
+    values = {} if request.secrets is None else read_secret_directory(request.secrets, after, named)
+    secrets = SecretSync(caller, before, after, values)
+    changes = list_changes(workspace.original, workspace.config)
+    steps, to_stop = _predict(caller, before, after, {each.id for each in changes}) if changes else ([], [])
+    if not caller.is_file and not (
+        is_true(before.get("have-quorum")) and before.find("status/node_state[@join='member']") is not None
+    ):
+        caller.tell(Risk(message="this partition has no quorum or no DC, so its view may be out of date"))
+    plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), leftovers)
+    return Proposal(plan, before, after if changes else before, secrets, named, to_stop)
+
+
+def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Statement], Leftovers]:
+    original = "" if request.revision is None else render_editable(workspace.config)
+    if request.revision not in (None, compute_revision(original)):
+        error = failed(
+            "the configuration has changed since it was read",
+            "read it again and repeat the edit",
+            reason="concurrent-change",
+        )
+        raise with_exit_code(error, ExitCode.OLD)
+    try:
+        statements = parse_files(request.files, deletes=request.prune)
+        with workspace.change():
+            if request.revision is None:
+                workspace.loaded.update(each.id for each in statements)
+                return statements, reconcile(workspace.config, statements, prune=request.prune)
+            apply_edited(workspace.config, original, statements)
+            return statements, Leftovers()
+    except HashellError as error:
+        raise with_exit_code(error, ExitCode.DATAERR) from None
+
+
+def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Statement], *, force: bool) -> None:
+    """Run the checks of a commit, and locate each finding at its statement. Raises HashellError for errors."""
+    refused, found = workspace.faults()
+    places = {each.id: each.place for each in statements if each.id}
+    found = [each.copy_with(place=each.place or places.get(getattr(each, "owner", ""))) for each in found]
+    found = [*refused, *(map(downgrade_to_warning, found) if force else found)]
+    if any(each.severity is Severity.ERROR for each in found):
+        raise HashellError(
+            *sorted(found, key=lambda each: each.severity is not Severity.ERROR), exit_code=ExitCode.DATAERR
+        )
+    caller.tell(*found)
+    workspace.warn_of_unsafe_timing(caller.cluster())
+
+
+def _predict(caller: Caller, before: Element, after: Element, changed: set[str]) -> tuple[list[Step], list[str]]:
+    """Return the steps of a change and the resources to stop first, and report its risks.
+
+    A deleted resource loses its ordering constraints and stop timeout, so it is stopped under the old configuration.
+    Fence devices are not: a failed stop may need them.
+    """
+    spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
+    deleted = [
+        e.get("id", "") for e in resources_of(before) if e.tag in ("primitive", "bundle") and e.get("id") not in spared
+    ]
+    board = build_board(before)
+    refuse_deleting_unclean(board, deleted)
+    if to_stop := _select_active(board, deleted):
+        stopping = build_stopping_cib(before, to_stop)
+        stopped = cib_after_transition(stopping)
+        if stuck := _select_active(build_board(stopped), to_stop):
+            raise failed(
+                f"cannot delete {' '.join(stuck)}: the cluster would leave it running",
+                f"it is unmanaged or blocked; see `why {stuck[0]}`",
+                reason="resource-running",
+            )
+        final = deepcopy(stopped)
+        substitute(Cib(final).configuration, deepcopy(Cib(after).configuration))
+        steps = join_transitions(predict_steps(caller, before, stopping), predict_steps(caller, stopped, final))
+    else:
+        steps = predict_steps(caller, before, after)
+    caller.tell(*(Risk(message=text) for text in find_risks(caller, before, after)))
+    if unmanaged := sorted(
+        changed & {base_name(view.id) for view in board.resources if view.nodes and not view.managed}
+    ):
+        caller.tell(
+            Warned(message=f"unmanaged resources may restart or move once they are managed: {' '.join(unmanaged)}")
+        )
+    return steps, to_stop
+
+
+def _select_active(board: Board, names: Sequence[str]) -> list[str]:
+    active = {base_name(view.id) for view in board.resources if view.nodes}
+    return [name for name in names if name in active]
+
+
+def build_stopping_cib(cib: Element, names: Sequence[str]) -> Element:
+    """Return a copy of the CIB that stops these resources. Their containers may remain, and are left unchanged."""
+    stopping = Cib(deepcopy(cib))
+    for name in names:
+        set_parameter(stopping, name, "target-role", "Stopped", tag="meta_attributes")
+    return stopping.root

@@ -1,0 +1,135 @@
+"""Compares the nodes' secret files with a directory of values, and delivers them ahead of a commit."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.api.context import Context
+from hashell.api.results import Change
+from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
+from hashell.client.secrets.input import read_value, validate_value
+from hashell.client.secrets.inventory import Inventory, find_holders
+from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.update import Update
+from hashell.client.source import LiveSource
+from hashell.deploy.secrets.changes import refuse_fencing_newline
+from hashell.grammar.cib import Cib
+from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets
+from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import HIDDEN, has_secrets
+
+Element = etree._Element
+
+
+def read_secret_directory(directory: Path, cib: Element, resources: Collection[str]) -> dict[Secret, str]:
+    """Return the values of the secrets that `resources` need. Raises HashellError if one is missing or unusable.
+
+    An inherited secret may instead be filed under the template or container that declares it.
+    """
+    if not os.path.isdir(directory):
+        raise HashellError(UnreadableFile(path=str(directory), reason="it is not a directory"))
+    owners = {pair.get("id"): owner.get("id", "") for owner in Cib(cib).objects() for pair in owner.iter("nvpair")}
+    values = {}
+    for secret, pair in required_secrets(cib).items():
+        if secret.base.resource in resources:
+            paths = [directory / name / secret.parameter for name in (secret.base.resource, owners[pair])]
+            path = next(filter(os.path.isfile, paths), None)
+            if path is None:
+                raise failed(
+                    f"secret {secret} has no value", f"put it into the file {paths[0]}", reason="secret-missing"
+                )
+            values[secret] = read_value(str(path), str(secret))
+            validate_value(values[secret])
+            refuse_fencing_newline(Cib(cib), [secret], values[secret])
+    return values
+
+
+class SecretSync:
+    """The secret files to write so that the nodes have `values` and all that the CIB `after` newly requires.
+
+    The constructor reads the nodes, removes from `after` the bans that the delivery makes obsolete, and raises
+    HashellError if a node could be left without a current value.
+    """
+
+    def __init__(self, context: Context, before: Element, after: Element, values: dict[Secret, str]) -> None:
+        self.changes: list[Change] = []
+        self._context = context
+        self._update: Update | None = None
+        source = context.cluster().source
+        if not isinstance(source, LiveSource) or not has_secrets(after):
+            if values:
+                context.tell(Note(message="this is a CIB file, so no secret is compared or copied"))
+            return
+        nodes = Nodes.find(after, source.settings)
+        had, needed = (_find_users(cib, nodes) for cib in (before, after))
+        new = [secret for secret, users in needed.items() if not users <= had.get(secret, set())]
+        if new and context.connection.is_local:
+            raise failed(
+                f"secret {new[0]} must be copied to the nodes, which this connection cannot do",
+                "run `hashell apply --secrets` on a node",
+                reason="secret-missing",
+            )
+        inventory = Inventory(before, nodes, find_holders(after, nodes, dict.fromkeys([*values, *new])))
+        self._update = Update(context.connection, inventory, context.tell)
+        for secret in inventory.holders:
+            if secret not in values and not inventory.values(
+                secret.base if secret.base in inventory.holders else secret
+            ):
+                hint = (
+                    f"pass --secrets DIRECTORY, with the value in DIRECTORY/{secret.base.resource}/{secret.parameter}"
+                )
+                raise failed(f"secret {secret} is not on the nodes", hint, reason="secret-missing")
+            value = values.get(secret) or inventory.choose_value(secret)
+            self._compare(inventory, secret, value, is_new=secret in new)
+            self._update.add(secret, value, inventory.reached(secret))
+            for node in inventory.reached(secret):
+                remove_ban(after, secret, node)
+
+    def _compare(self, inventory: Inventory, secret: Secret, value: str, *, is_new: bool) -> None:
+        copies = {node: inventory.copies[node][secret] for node in inventory.reached(secret)}
+        wrong = {
+            node: "missing" if copy.data is None else "differs" for node, copy in copies.items() if copy.value != value
+        }
+        for node in (node for node in inventory.holders[secret] if node in inventory.errors):
+            message = f"cannot access secret {secret} on {node}: {inventory.errors[node]}"
+            if wrong or is_new or not copies:
+                raise failed(
+                    message, "run as root, with all nodes up and reachable by ssh", reason="secret-inaccessible"
+                )
+            self._context.tell(Warned(message=message, hint="repeat the command when the node is back"))
+        if wrong:
+            action = "create" if all(copy.data is None for copy in copies.values()) else "update"
+            states = ", ".join(f"{state} on {node}" for node, state in wrong.items())
+            self.changes.append(Change("/".join(secret), "secret", action, states, HIDDEN))
+            if not is_portable(value):
+                self._context.tell(
+                    Warned(
+                        message=f"Pacemaker nodes would truncate secret {secret}",
+                        hint="they read one line of up to 254 bytes",
+                    )
+                )
+
+    def deliver(self, commit: Callable[[], None]) -> None:
+        """Write the files, then call `commit`. If either fails, restore the former files."""
+        if self._update is None or not self.changes:
+            commit()
+            return
+        try:
+            # A rollback record could not restore the files, and would hold a value that has just left the CIB.
+            with self._context.cluster().without_record():
+                self._update.apply(commit)
+        except BaseException:
+            self._update.roll_back()
+            raise
+        self._context.connection.count_change()
+
+
+def _find_users(cib: Element, nodes: Nodes) -> dict[Secret, set[str]]:
+    holders = find_holders(cib, nodes, required_secrets(cib))
+    return {
+        secret: {node for node in names if find_ban(cib, secret, node) is None} for secret, names in holders.items()
+    }

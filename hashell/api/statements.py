@@ -1,0 +1,72 @@
+"""Parses the configuration text that a caller passes. The text never reaches the shell."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from lxml import etree
+
+from hashell.api.caller import deny
+from hashell.api.deletions import refuse_empty_input
+from hashell.authoring.desired.comparison import Key, identify
+from hashell.authoring.desired.masking import mask_attribute
+from hashell.client.diagnostics import failed
+from hashell.grammar.edit.defaults import statement_error
+from hashell.grammar.parse.parser import CrmParser, ParseResult
+from hashell.grammar.tree import PROPERTY_LIKE, Statement, attributes
+from hashell.model.secrets import is_secret
+from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
+
+
+def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
+    """Return the statements of all texts, which are keyed by file name. Raises HashellError with all errors.
+
+    deletes: omitted objects will be deleted, so even one empty file is refused, as generating it may have failed.
+    """
+    parser, result = CrmParser(), ParseResult()
+    defined: dict[Key, Statement] = {}
+    for name, text in files.items():
+        if len(text) > MAX_TEXT_BYTES or text.count("\n") > MAX_LINES:
+            raise failed(
+                f"{name or 'the text'} exceeds {MAX_TEXT_BYTES:,} characters or {MAX_LINES:,} lines",
+                "split it",
+                reason="invalid-file",
+            )
+        if deletes and name and not text.strip():
+            raise failed(f"{name} is empty", "omit the file, or put a comment in it", reason="empty-configuration")
+        parsed = parser.parse_text(text.removeprefix("\ufeff").replace("\r\n", "\n"), name)
+        result.diagnostics += parsed.diagnostics
+        result.statements += parsed.statements
+        for statement in parsed.statements if parsed.ok else ():
+            key = identify(statement)
+            if (
+                key.name
+                and statement.keyword not in PROPERTY_LIKE
+                and defined.setdefault(key, statement) is not statement
+            ):
+                message = f"{key.name} is already defined at {defined[key].place}"
+                result.diagnostics += statement_error(statement, message, "remove one of the definitions").diagnostics
+    refuse_empty_input(result.check())
+    return result.statements
+
+
+def refuse_secret_values(statements: Sequence[Statement]) -> None:
+    """Raise HashellError for an unmasked secret, because the plan would show whether it equals the stored one."""
+    for statement in statements:
+        for element in statement.element.iter(etree.Element):
+            if any(mask_attribute(element, name) != value for name, value in attributes(element)):
+                raise deny(
+                    f"{statement.id or statement.keyword}: a read-only user cannot compare secrets", "use lrm://"
+                )
+
+
+def refuse_secret_aliases(before: etree._Element, after: etree._Element) -> None:
+    """Raise HashellError for a new reference that gives a secret another name, under which messages would quote it."""
+    secrets = {pair.get("id") for pair in after.iter("nvpair") if mask_attribute(pair) != pair.get("value", "")}
+    old, new = (
+        {(p.get("id-ref"), p.get("name", "")) for p in cib.iterfind(".//nvpair[@id-ref][@name]")}
+        for cib in (before, after)
+    )
+    for reference, name in new - old:
+        if reference in secrets and not is_secret(name):
+            raise deny(f"{name} must not refer to the secret {reference}", "make this change in the shell")

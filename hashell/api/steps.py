@@ -1,0 +1,82 @@
+"""Predicts the actions and risks that a change of the CIB causes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from lxml import etree
+
+from hashell.api.context import Context
+from hashell.api.results import Step
+from hashell.client.diagnostics import failed
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives
+from hashell.model.values.ids import base_name
+from hashell.status.remote_address_changes import find_readdressed_remotes, warning
+from hashell.status.ring.lease import read_expired_leases
+from hashell.status.simulation.forecast import forecast_of
+from hashell.status.simulation.impact import describe_disconnect_risk, predict_maintenance_end
+from hashell.status.simulation.plans import Plan
+
+Element = etree._Element
+
+_DISRUPTION_BY_KIND = {
+    "Stop": "stop", "Move": "move", "Migrate": "move", "Restart": "restart", "Recover": "restart",
+    "Demote": "demote", "Re-promote": "demote",
+}  # fmt: skip
+
+
+def predict_steps(context: Context, before: Element, after: Element) -> list[Step]:
+    """Return the actions that the CIB `after` causes and `before` does not. Raises HashellError."""
+    expired = () if context.is_file else context.run(read_expired_leases(context.cluster().source, before))
+    forecast = forecast_of(after, expired)
+    if forecast.problem:
+        raise failed(
+            f"cannot compute the plan: {forecast.problem}", "correct the configuration", reason="invalid-value"
+        )
+    devices = {each.get("id", "") for each in find_fence_primitives(CibQuery(before))}
+    steps = list(_convert_plan(forecast.plan, devices))
+    anyway = (
+        {replace(step, text="") for step in _convert_plan(forecast_of(before, expired).plan, devices)} if steps else ()
+    )
+    return [step for step in steps if replace(step, text="") not in anyway]
+
+
+def _convert_plan(plan: Plan, devices: set[str]) -> Iterator[Step]:
+    for node, reason in plan.condemned.items():
+        yield Step("fence", "", node, "", "fence", node not in plan.fencing, f"fence {node}: {reason}")
+    for change in plan.told():
+        name = base_name(change.id)
+        # A fence device stays usable while it moves or restarts.
+        disruption = "" if name in devices and change.kind != "Stop" else _DISRUPTION_BY_KIND.get(change.kind, "")
+        node = change.origin if change.kind in ("Stop", "Demote") else change.target or change.origin
+        yield Step(
+            change.kind.lower(), name, node, change.origin, disruption, change.blocked, " ".join(str(change).split())
+        )
+
+
+def join_transitions(first: Sequence[Step], second: Sequence[Step]) -> list[Step]:
+    """Concatenate the steps of two transitions. A stop that a start follows counts as a restart or move."""
+    steps = []
+    for step in first:
+        nodes = [
+            each.node for each in second if each.resource == step.resource and not each.origin and not each.blocked
+        ]
+        if step.action == "stop" and nodes:
+            step = replace(step, disruption="restart" if step.node in nodes else "move")
+        steps.append(step)
+    return [*steps, *second]
+
+
+def find_risks(context: Context, before: Element, after: Element) -> Iterator[str]:
+    """Yield the ways in which a change could make a resource run twice."""
+    if context.is_file:
+        return
+    if harm := describe_disconnect_risk(before, after):
+        yield harm
+    if doubled := predict_maintenance_end(before, after).doubled:
+        yield f"{' '.join(doubled)} would be started, and may still run on an absent node that has not been fenced"
+    for node, host in find_readdressed_remotes(before, after):
+        if not context.run(context.cluster().is_ours(host)):
+            yield warning(node, host)[0]

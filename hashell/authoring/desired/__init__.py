@@ -1,0 +1,1 @@
+"""Pure functions that compute the target CIB from configuration text and the current CIB."""

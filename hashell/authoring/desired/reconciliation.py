@@ -1,0 +1,214 @@
+"""Merges the statements of configuration files into a CIB, preserving the settings made at run time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, field
+
+from lxml import etree
+
+from hashell.authoring.desired.comparison import Key, compute_signature, identify, index_objects
+from hashell.authoring.desired.runtime_settings import (
+    OPERATOR_META,
+    carry_over,
+    find_matching_set,
+    is_runtime_option,
+    list_runtime_constraints,
+)
+from hashell.grammar.cib import Cib
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.edit.defaults import statement_error
+from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.objects import keep_order
+from hashell.grammar.ids import IdStore
+from hashell.grammar.tree import (
+    CONTAINERS,
+    DEFAULT_SET_IDS,
+    PROPERTY_LIKE,
+    RESOURCES,
+    Statement,
+    attributes,
+    detach,
+    keyword_of,
+)
+from hashell.lightclass import replace
+from hashell.model.options.cluster import SET_BY_CLUSTER, newer_name
+from hashell.model.values.scalars import is_true
+
+Element = etree._Element
+
+
+@dataclass
+class Leftovers:
+    """The parts of the target that the files do not specify."""
+
+    kept: list[tuple[str, Element | None]] = field(default_factory=list)  #: an object with one nvpair, or as a whole
+    extra: list[str] = field(default_factory=list)  #: ids, and SET.NAME for properties and defaults
+
+
+def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: bool = False) -> Leftovers:
+    """Make `config.root` a new document in which the statements hold. Raises HashellError.
+
+    Objects that already have the specified meaning stay exactly as they are. prune: delete the extra ones.
+    """
+    leftovers = Leftovers()
+    with config.attempt() as before:
+        current = index_objects(Cib(before))
+        statements = convert_legacy(config, [replace(each, comments=[]) for each in statements])
+        _resolve_sets(config, statements)
+        options = _collect_options(config, statements)
+        named = {identify(each) for each in statements}
+        for statement in statements:
+            if (
+                statement.keyword == "monitor"
+                and Key(statement.element.get("target", "").partition(":")[0]) not in named
+            ):
+                raise statement_error(statement, "the files do not define this resource", "add its primitive statement")
+        runtime = list_runtime_constraints(config.root)
+        for key, element in index_objects(config).items():
+            if keyword_of(element) in PROPERTY_LIKE:
+                _sort_out_options(element, options.get(key.name, {}), leftovers, prune=prune)
+                if prune and key not in named and element.find("nvpair") is None:
+                    detach(element)
+            elif key not in named and not key.is_node and element not in runtime:
+                if prune:
+                    remove_object(config, element)
+                else:
+                    leftovers.extra.append(key.name)
+        apply_statements(config, statements, Mode.UPDATE, previous=before)
+        target, ids = index_objects(config), config.ids()
+        for constraint in list_runtime_constraints(config.root):
+            if (resource := constraint.get("rsc")) and Key(resource) not in target:
+                detach(constraint)
+            elif Key(constraint.get("id", "")) not in named:
+                leftovers.kept.append((constraint.get("id", ""), None))
+        for key, old in current.items():
+            if key in named and key in target:
+                leftovers.kept += [(key.name, pair) for pair in _keep_settings(old, target[key], ids)]
+            elif key.is_node:
+                leftovers.kept += [(key.name, pair) for pair in old.iter("nvpair")]
+        for key, old in current.items():
+            if key in target and old.tag in RESOURCES:
+                leftovers.kept += [(key.name, pair) for pair in _keep_inherited(old, target[key], ids)]
+        _restore_equivalent(config, current)
+        keep_order(config, before)
+    return leftovers
+
+
+def remove_object(config: Cib, element: Element) -> None:
+    """Remove one object and release its members. References to it stay, so that validation reports them."""
+    if element.tag in CONTAINERS:
+        config.section("resources").extend(list(element.iterchildren(*RESOURCES)))
+    detach(element)
+
+
+def _resolve_sets(config: Configuration, statements: Sequence[Statement]) -> None:
+    """Give each property or defaults statement the id of its set, so that every run chooses the same one.
+
+    The rule and score of that set are reset, because applying a statement only adds to a set.
+    """
+    named = {identify(each).name for each in statements}
+    for statement in statements:
+        element = statement.element
+        if statement.keyword not in PROPERTY_LIKE or element.get("id-ref"):
+            continue
+        if not element.get("id"):
+            ident = DEFAULT_SET_IDS[statement.keyword]
+            if config.find(ident) is None and element.find("rule") is None:
+                plain = (
+                    each
+                    for each in config.configuration.iterfind(f"{statement.keyword}/*[@id]")
+                    if each.find("rule") is None
+                )
+                ident = next((each.get("id", "") for each in plain if each.get("id") not in named), ident)
+            element.set("id", ident)
+        old = config.find(element.get("id", ""))
+        if old is not None and keyword_of(old) == statement.keyword:
+            etree.strip_elements(old, "rule")
+            old.attrib.clear()
+            old.attrib.update(attributes(element))
+
+
+def _collect_options(config: Configuration, statements: Sequence[Statement]) -> dict[str, dict[str, str]]:
+    """Return the specified properties and defaults by set. Raises HashellError if two statements disagree.
+
+    The daemons' own properties, which an exported configuration contains, are dropped from the statements.
+    """
+    sets: dict[str, dict[str, str]] = {}
+    for statement in (each for each in statements if each.keyword in PROPERTY_LIKE):
+        values = sets.setdefault(identify(statement).name, {})
+        for pair in statement.element.findall("nvpair"):
+            name, value = pair.get("name", ""), pair.get("value", "")
+            if name in SET_BY_CLUSTER and config.query.options().get(name) is not None:
+                detach(pair)
+            elif values.setdefault(newer_name(name), value) != value:
+                raise statement_error(statement, f"{name} is set twice, to different values", "remove one of them")
+    return sets
+
+
+def _sort_out_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
+    """Keep, list or delete each option of a set that the files do not specify."""
+    for pair in block.findall("nvpair"):
+        name = pair.get("name", "")
+        if newer_name(name) in specified:
+            continue
+        if is_runtime_option(block, name):
+            leftovers.kept.append((block.get("id", ""), pair))
+        elif prune:
+            detach(pair)
+        else:
+            leftovers.extra.append(f"{block.get('id')}.{name}")
+
+
+def _keep_settings(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
+    """Copy and yield the node attributes and operators' meta attributes that the new definition does not set."""
+    if old.tag == "node":
+        new.attrib.update([pair for pair in attributes(old) if pair[0] not in new.attrib])
+    elif new.tag not in RESOURCES:
+        return
+    specified = {(block.tag, pair.get("name")) for block in new for pair in block.findall("nvpair")}
+    for block in old.findall("*" if old.tag == "node" else "meta_attributes"):
+        if old.tag != "node" and block.find("rule") is not None and find_matching_set(new, block) is None:
+            continue  # no operator command writes a rule, so this set was removed from the files
+        for pair in block.findall("nvpair"):
+            if (block.tag, pair.get("name")) not in specified and (
+                old.tag == "node" or pair.get("name") in OPERATOR_META
+            ):
+                carry_over(pair, new, ids)
+                yield pair
+
+
+def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
+    """Keep a resource stopped or unmanaged when it leaves the container that made it so. Yield the copied nvpairs."""
+    lineage = [new, *new.iterancestors(*CONTAINERS)]
+    for container in old.iterancestors(*CONTAINERS):
+        if any(each.get("id") == container.get("id") for each in lineage):
+            continue
+        specified = {pair.get("name") for each in lineage for pair in each.iterfind("meta_attributes/nvpair")}
+        for pair in container.iterfind("meta_attributes/nvpair"):
+            name, value = pair.get("name", ""), pair.get("value", "")
+            restricts = {
+                "target-role": value.lower() == "stopped",
+                "is-managed": not is_true(value),
+                "maintenance": is_true(value),
+            }
+            if restricts.get(name) and name not in specified and pair.find("../rule") is None:
+                carry_over(pair, new, ids)
+                yield pair
+
+
+def _restore_equivalent(config: Configuration, current: dict[Key, Element]) -> None:
+    """Give each object whose meaning is unchanged its former XML, so that the commit does not touch it."""
+    referenced = config.style().referenced
+    for key, new in index_objects(config).items():
+        old = current.get(key)
+        if (
+            old is not None
+            and len({compute_signature(config.normalised(each), referenced) for each in (old, new)}) == 1
+        ):
+            members = {member.get("id"): member for member in new.iterchildren(*RESOURCES)}
+            new[:] = [members[child.get("id")] if child.tag in RESOURCES else deepcopy(child) for child in old]
+            new.attrib.clear()
+            new.attrib.update(attributes(old))

@@ -1,0 +1,66 @@
+"""The settings in a configuration that operators, daemons and agents make while the cluster runs."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+from lxml import etree
+
+from hashell.authoring.desired.comparison import compute_signature
+from hashell.grammar.ids import IdStore
+from hashell.model.cib.secret_references import list_bans
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
+
+Element = etree._Element
+
+OPERATOR_META = ("target-role", "is-managed", "maintenance")
+_RUNTIME_PROPERTIES = (*SET_BY_CLUSTER, "cluster-name", "maintenance-mode", "stop-all-resources")
+
+
+def is_runtime_option(block: Element, name: str) -> bool:
+    """Return whether a cluster property or default is set at run time. Unknown properties are those of agents."""
+    if block.tag != "cluster_property_set":
+        return name in OPERATOR_META
+    return name in _RUNTIME_PROPERTIES or NEWER_NAMES.get(name, name) not in PROPERTIES
+
+
+def list_runtime_constraints(cib: Element) -> list[Element]:
+    """Return the constraints of `move` and `ban`, of DRBD's fence-peer handler, and of secrets that a node lacks."""
+    locations = cib.iterfind("configuration/constraints/rsc_location")
+    return [each for each in locations if each.get("id", "").startswith(("cli-", "drbd-fence-by-"))] + list_bans(cib)
+
+
+def list_volatile_pairs(cib: Element) -> list[Element]:
+    """Return the nvpairs that change without any user's action: promotion scores and the daemons' properties."""
+    properties = cib.iterfind("configuration/crm_config/*/nvpair")
+    of_nodes = cib.iterfind("configuration/nodes/node/instance_attributes/nvpair")
+    return [
+        *(pair for pair in properties if pair.get("name") in SET_BY_CLUSTER),
+        *(pair for pair in of_nodes if pair.get("name", "").startswith("master-")),
+    ]
+
+
+def find_matching_set(owner: Element, block: Element) -> Element | None:
+    """Return the owner's attribute set that applies under the same conditions as `block`."""
+
+    def list_conditions(each: Element) -> list[str | None]:
+        return [each.get("score"), each.get("id-ref"), *map(compute_signature, each.findall("rule"))]
+
+    found = [each for each in owner.findall(block.tag) if list_conditions(each) == list_conditions(block)]
+    return min(found, key=lambda each: each.get("id") != block.get("id"), default=None)
+
+
+def carry_over(pair: Element, owner: Element, ids: IdStore) -> None:
+    """Copy an nvpair of another CIB to `owner`, with its set if necessary.
+
+    Ids are preserved where they are free, because rolling upgrades recognize their own settings by them.
+    """
+    block = next(pair.iterancestors())
+    parent, added = find_matching_set(owner, block), deepcopy(pair)
+    if parent is None:
+        parent, added = owner, deepcopy(block)
+        added[:] = [*added.findall("rule"), deepcopy(pair)]
+    for element in added.iter(etree.Element):
+        if ident := element.get("id"):
+            element.set("id", ids.new(ident))
+    parent.append(added)

@@ -1,0 +1,169 @@
+"""`plan` and `apply` on CIB files."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from hashell import api
+from hashell.client.file import CibFile
+from tests.api.site import WEB, WITHOUT_DISK, list_changes, settle
+from tests.hashellcommand import Hashell
+
+RESTARTING = WEB.replace("fake=1", "fake=2")
+
+
+def test_runtime_settings_are_no_drift_and_survive_changes(site: api.Cluster, hashell: Hashell, cib_file: Path) -> None:
+    text = WEB + "node node2 attributes rack=1\n"
+    site.apply(text)
+    script = """resource stop www\nresource unmanage disk\nresource maintenance web\nresource ban web node3
+        node standby node2\nnode attribute node1 set master-db 5\nmaintenance on
+        configure property replication: db_REPL_INFO=node1
+        configure location drbd-fence-by-handler-r0-web web -inf: node2\n"""
+    assert hashell("-F", stdin=script).code == 0
+    before = cib_file.read_bytes()
+    first = site.apply(text, prune=True)
+    assert not first.changed and not first.committed and cib_file.read_bytes() == before
+    assert {each.name or each.id for each in first.kept} == {
+        "target-role", "is-managed", "maintenance", "cli-ban-web-on-node3", "standby", "master-db",
+        "maintenance-mode", "db_REPL_INFO", "drbd-fence-by-handler-r0-web",
+    }  # fmt: skip
+    text = text.replace("10s", "20s").replace("rack=1", "rack=2")
+    assert list_changes(site.apply(text, prune=True)) == {"update disk", "update www", "update node2"}
+    again = site.plan(text, prune=True)
+    assert not again.changed and set(again.kept) == set(first.kept)
+
+
+def test_a_file_overrides_the_operator(site: api.Cluster) -> None:
+    site.stop("web")
+    assert list_changes(site.apply(WEB.replace("disk www", "disk www meta target-role=Started"))) == {"update web"}
+    assert "Stopped" not in site.configuration().text
+
+
+def test_members_of_a_stopped_group_stay_stopped_when_it_is_renamed(site: api.Cluster, cib_file: Path) -> None:
+    site.stop("web")
+    settle(cib_file)
+    result = site.apply(WEB.replace("web", "shop"), prune=True)
+    assert result.committed and not result.steps
+
+
+def test_order_and_comments_are_no_drift_but_member_order_is(site: api.Cluster) -> None:
+    shuffled = "\n# why\n".join(reversed(WEB.replace("passwd=hunter2 fake=1", "fake=1 passwd=hunter2").splitlines()))
+    assert not site.plan(shuffled).changed
+    assert list_changes(site.plan(WEB.replace("disk www", "www disk"))) == {"update web"}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "primitive s ocf:pacemaker:Stateful\nms db s meta master-max=1",
+        "location two web rule 5: #uname eq node1 rule 3: #uname eq node2",
+        "op_defaults night: rule date spec hours=1-5 timeout=90s\nop_defaults timeout=60s",
+        "primitive a ocf:pacemaker:Dummy params $id=s fake=7\nprimitive b ocf:pacemaker:Dummy params $id-ref=s",
+        "monitor disk 30s\nproperty default-action-timeout=30s",
+        "role r read xpath:/cib\nacl_target u r\ntag t disk www\nalert log /bin/true to /tmp/log",
+    ],
+)
+def test_statements_converge_and_are_pruned(site: api.Cluster, text: str) -> None:
+    before = site.configuration()
+    assert site.apply(WEB + text).changed
+    assert not site.plan(WEB + text, prune=True).changed
+    assert site.apply(WEB, prune=True).changed and site.configuration() == before
+
+
+def test_a_rule_that_left_the_file_is_removed(site: api.Cluster) -> None:
+    site.apply("op_defaults o: rule date spec hours=1-5 timeout=90s")
+    assert site.apply("op_defaults o: timeout=90s").changed and "hours" not in site.configuration().text
+
+
+def test_unnamed_objects_are_only_listed(site: api.Cluster) -> None:
+    result = site.apply("property stonith-enabled=false")
+    assert not result.changed
+    assert set(result.extra) == {"web", "disk", "www", "home", "rsc-options.resource-stickiness"}
+
+
+@pytest.mark.parametrize(
+    ("text", "needs"),
+    [
+        (RESTARTING, {"restart"}),
+        (WEB + "location away web -inf: node1", {"move"}),
+        (WEB + "property stop-all-resources=true", {"stop"}),
+        (WITHOUT_DISK, {"stop", "restart"}),
+    ],
+    ids=["parameter", "ban", "property", "deletion"],
+)
+def test_each_disruption_needs_permission(site: api.Cluster, cib_file: Path, text: str, needs: set[str]) -> None:
+    before = cib_file.read_bytes()
+    for missing in needs:
+        with pytest.raises(api.Refused) as refusal:
+            site.apply(text, prune=True, force=True, allow=api.DISRUPTIONS - {missing})
+        assert set(refusal.value.plan.disruptions) == needs and cib_file.read_bytes() == before
+    assert site.apply(text, prune=True, allow=needs).committed
+
+
+def test_actions_that_happen_anyway_need_no_permission(site: api.Cluster) -> None:
+    site.standby("node1")
+    assert [step.action for step in site.apply("primitive new ocf:pacemaker:Dummy").steps] == ["start"]
+
+
+def test_an_unmanaged_running_resource_is_not_deleted(site: api.Cluster, hashell: Hashell) -> None:
+    hashell("resource", "unmanage", "disk")
+    with pytest.raises(api.HashellError) as error:
+        site.apply(WITHOUT_DISK, prune=True, force=True, allow=api.DISRUPTIONS)
+    assert api.messages_of(error.value)[0].reason == "resource-running"
+
+
+def test_the_plan_id_covers_changes_and_disruptions_only(site: api.Cluster, hashell: Hashell, cib_file: Path) -> None:
+    text = RESTARTING + "node node1 attributes rack=1"
+    plan = site.plan(text)
+    hashell("node", "attribute", "node1", "set", "master-db", "1001")
+    assert site.plan(text.replace("hunter2", "other")).id == plan.id and "hunter2" not in repr(plan)
+    assert site.plan(text.replace("fake=2", "fake=3")).id != plan.id
+    site.move("web", "node2")
+    settle(cib_file)
+    with pytest.raises(api.Refused) as refusal:
+        site.apply(text, allow={"restart"}, expect=plan.id)
+    assert [site.apply(text, allow={"restart"}, expect=refusal.value.plan.id).changed for _ in range(2)] == [
+        True,
+        False,
+    ]
+
+
+def test_a_concurrent_change_is_planned_again(site: api.Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    commit = CibFile._commit
+
+    async def interfere(*arguments) -> None:
+        monkeypatch.setattr(CibFile, "_commit", commit)
+        with api.connect() as other:
+            other.stop("www")
+        await commit(*arguments)
+
+    monkeypatch.setattr(CibFile, "_commit", interfere)
+    assert api.Kept("www", "target-role", "Stopped") in site.apply(RESTARTING, allow={"restart"}).kept
+    assert not site.plan(RESTARTING).changed and "Stopped" in site.configuration().text
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        "erase",
+        "load update /etc/hosts",
+        "!touch ran",
+        "cluster run 'touch ran'",
+        "group web disk www",
+        "primitive x ocf:pacemaker:Dummy params nosuch=1",
+        WEB.replace("hunter2", "******"),
+        WEB + "tag t nosuch",
+        {"a": WEB, "b": "location home web 5: node2"},
+        {"a": WEB, "b": "property stonith-enabled=true"},
+        {"a": WEB, "b": ""},
+    ],
+    ids=range(12),
+)
+def test_invalid_input_changes_nothing(site: api.Cluster, cib_file: Path, text: str) -> None:
+    before = cib_file.read_bytes()
+    with pytest.raises(api.HashellError) as error:
+        site.apply(text, prune=True, allow=api.DISRUPTIONS)
+    assert error.value.exit_code == 65 and cib_file.read_bytes() == before and not Path("ran").exists()

@@ -1,0 +1,57 @@
+"""Editing the configuration as masked text."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from hashell import api
+from tests.api.site import list_changes
+from tests.hashellcommand import Hashell
+
+
+def edit(site: api.Cluster, old: str, new: str) -> api.Result:
+    shown = site.configuration()
+    assert old in shown.text
+    return site.edit(shown.text.replace(old, new), shown.revision, allow=api.DISRUPTIONS)
+
+
+def test_masked_secrets_keep_their_values(site: api.Cluster, cib_file: Path) -> None:
+    site.apply('primitive u ocf:pacemaker:Dummy params fake="pg://app:hunter3@db/x" op monitor interval=10s')
+    shown = site.configuration()
+    assert not site.plan_edit(shown.text, shown.revision).changed
+    result = edit(site, "10s", "20s")
+    assert list_changes(result) == {"update disk", "update www", "update u"} and "hunter" not in repr((shown, result))
+    assert "hunter2" in cib_file.read_text() and "hunter3" in cib_file.read_text()
+
+
+def test_a_secret_follows_its_rule(site: api.Cluster, cib_file: Path) -> None:
+    site.apply("primitive r ocf:pacemaker:Dummy params rule #uname eq node1 passwd=alpha params passwd=beta")
+    first = next(line for line in site.configuration().text.splitlines(True) if "#uname" in line)
+    edit(site, first, "")
+    assert '"beta"' in cib_file.read_text() and '"alpha"' not in cib_file.read_text()
+
+
+@pytest.mark.parametrize(("old", "new"), [("www", "renamed"), ("passwd=", "envfile="), ("node 1: node1\n", "")])
+def test_moving_a_mask_or_deleting_an_active_node_is_refused(site: api.Cluster, old: str, new: str) -> None:
+    before = site.configuration()
+    with pytest.raises(api.HashellError):
+        edit(site, old, new)
+    assert site.configuration() == before
+
+
+def test_lines_can_be_deleted_and_added(site: api.Cluster) -> None:
+    result = edit(site, "location home web 10: node1", "property batch-limit=5")
+    assert list_changes(result) == {"delete home", "update cib-bootstrap-options"}
+    assert "stonith-enabled=false" in site.configuration().text
+
+
+def test_a_concurrent_edit_conflicts_but_a_promotion_score_does_not(site: api.Cluster, hashell: Hashell) -> None:
+    shown = site.configuration()
+    hashell("node", "attribute", "node1", "set", "master-db", "1001")
+    assert site.edit(shown.text.replace("1: node1", "1: node1 attributes rack=1"), shown.revision).committed
+    assert "1001" in hashell("node", "attribute", "node1", "show", "master-db").out
+    with pytest.raises(api.HashellError) as error:
+        site.edit(shown.text, shown.revision)
+    assert error.value.exit_code == 103

@@ -66,8 +66,8 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
 
 def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
     from hashell.status.simulation.resulting_cib import cib_after_transition
+    from hashell.status.simulation.survival_report import render_survival
     from hashell.status.simulation.survive import Survival, rank
-    from hashell.status.simulation.survivetext import render_survival
 
     survival = Survival(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
     ranked = rank(_collect_with_progress(survival.outcomes(), len(survival.losses)))

@@ -24,7 +24,7 @@ from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.pengine import Schedule, schedule
-from hashell.stack.pengine.gcpause import collector_paused
+from hashell.stack.pengine.gc_pause import collector_paused
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.stack.schedulerd.saved_inputs import DEFAULTS, InputStore
 from hashell.stack.wire.access.gate import Gate
@@ -74,7 +74,7 @@ class SchedulerDaemon(Daemon[None]):
             return
         cib = envelope.payload(message)
         if cib is None or cib.tag != "cib":
-            log.error("request of %r has no CIB in it", client)
+            log.error("cannot compute a transition for %r: the request contains no CIB", client)
             return
         if message.get(envelope.UNHURRIED):
             await self._answer_background_request(client, message, cib)

@@ -25,8 +25,8 @@ from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.simulation.sequence import sort_by_start_order
 from hashell.status.simulation.summary import NodeAction
+from hashell.status.simulation.survival_report import table_lines
 from hashell.status.simulation.survive import Survival, rank
-from hashell.status.simulation.survivetext import table_lines
 from hashell.status.times import host_now
 
 # The summary categories of steps that involve a start.

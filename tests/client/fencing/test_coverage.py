@@ -25,8 +25,8 @@ from hashell.status.simulation.effects import effects
 from hashell.status.simulation.impact import fencing_warnings_for_stop
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
+from hashell.status.simulation.survival_report import table_data, table_lines
 from hashell.status.simulation.survive import Loss, Survival
-from hashell.status.simulation.survivetext import table_data, table_lines
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node

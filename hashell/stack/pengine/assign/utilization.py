@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.colocation_scores import AFFECTS_LOCATION, colocation_affects
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary
-from hashell.stack.pengine.hashorder import iteration_order
+from hashell.stack.pengine.glib_hash_order import iteration_order
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.nodes import compare_capacity, is_usable, utilization_value

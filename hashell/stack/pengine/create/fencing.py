@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.create.singletons import singleton
-from hashell.stack.pengine.hashorder import iteration_order
+from hashell.stack.pengine.glib_hash_order import iteration_order
 from hashell.stack.pengine.kinds import Act, DigestResult, NodeVariant, QuorumPolicy
 from hashell.stack.pengine.messages import config_warning
 from hashell.stack.pengine.operations.digests import fencing_digest

@@ -17,8 +17,8 @@ _ABBREVIATIONS = {CmapType.FLOAT: "flt", CmapType.DOUBLE: "dbl", CmapType.STRING
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("corosync-cmapctl", "Show keys of the configuration or statistics map.", pacemaker=False)
-    options.add_argument("keys", nargs="*", metavar="PREFIX", help="show only the keys that begin with it")
-    options.switch("-g", "--get", text="take the arguments as whole keys")
+    options.add_argument("keys", nargs="*", metavar="PREFIX", help="show only the keys that begin with PREFIX")
+    options.switch("-g", "--get", text="match key names exactly instead of by prefix")
     options.switch("-q", "--quiet", text="show only the values")
     options.value("-m", "--map", text="icmap or stats", choices=_MAPS, default="icmap")
     given = options.parse(words)

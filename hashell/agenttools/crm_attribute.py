@@ -38,7 +38,12 @@ def build_parser(tool: str) -> Options:
     options.value("-n", "--name", "--attr-name", text="name of the attribute")
     options.value("-P", "--pattern", text="regular expression for the names of existing attributes")
     options.add_argument(
-        "-p", "--promotion", nargs="?", const="", metavar="RESOURCE", help="promotion score, by default the agent's own"
+        "-p",
+        "--promotion",
+        nargs="?",
+        const="",
+        metavar="RESOURCE",
+        help="operate on the promotion score of RESOURCE (default: the calling agent's resource)",
     )
     options.value("-i", "--id", "--attr-id", text="XML id of the attribute")
     options.value("-s", "--set-name", text="XML id of the attribute's set")

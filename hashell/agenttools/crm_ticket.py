@@ -26,9 +26,23 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.switch("-q", "--query-xml", text="show the ticket's state as XML")
     options.switch("-g", "--grant", text="grant the ticket to this site")
     options.switch("-r", "--revoke", text="revoke the ticket from this site")
-    options.add_argument("-S", "--set-attr", metavar="NAME", action="append", default=[], help="set this attribute")
-    options.add_argument("-v", "--attr-value", metavar="VALUE", action="append", default=[], help="value for -S")
-    options.value("-D", "--delete-attr", text="remove this attribute")
+    options.add_argument(
+        "-S",
+        "--set-attr",
+        metavar="NAME",
+        action="append",
+        default=[],
+        help="set the ticket attribute NAME to the value of -v",
+    )
+    options.add_argument(
+        "-v",
+        "--attr-value",
+        metavar="VALUE",
+        action="append",
+        default=[],
+        help="new value of the ticket attribute named by -S",
+    )
+    options.value("-D", "--delete-attr", text="remove this attribute from the ticket")
     options.switch("-f", "--force", text="ignored, for compatibility")
     options.switch("--revoke-expired", text="revoke all expired tickets")
     given = options.parse(words)

@@ -1,4 +1,6 @@
-"""Flattening of a constraint's XML into named fields.
+"""Conversion of a constraint's XML to a flat dictionary, used to describe it in English and to edit it in a form.
+
+The dictionary has these keys:
 
 `relation` and `points` are the sign and magnitude of the score. `1.resources`, `2.resources` … are the resources or
 sets in statement order, each with a `role` or `action`, and for a set its mode `how`. `also` holds the settings that

@@ -10,7 +10,10 @@ Values = Mapping[str, str]
 
 
 class Piece(NamedTuple):
-    """A sentence fragment. slot: the field that it shows, or '' for fixed words. usual: it states a default."""
+    """A part of a constraint's English description.
+
+    slot: the name of the editable field that it shows, or '' for fixed words. usual: the field has its default value.
+    """
 
     text: str
     slot: str = ""

@@ -604,9 +604,9 @@ class CibCore:
             # Ours would be rejected as older, so distribute the peer's (a change overtook the copy sent in a join).
             spread = etree.Element("cib_command", t="cib", cib_op="cib_sync", cib_host=sender)
             spread.set("cib_delegated_from", self.node)
-            return [LogLine("notice", f"{text}; asking for theirs"), SendPeer(spread, sender)]
+            return [LogLine("notice", f"{text}; requesting its CIB"), SendPeer(spread, sender)]
         ours = self._transfers.begin(messages.resync_request(sender), sender, sender)
-        return [LogLine("notice", f"{text}; sending ours"), ours]
+        return [LogLine("notice", f"{text}; sending it the local CIB"), ours]
 
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
         """Handle the reply of a peer that treats our greeting as a plain ping.

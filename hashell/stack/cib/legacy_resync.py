@@ -43,7 +43,7 @@ class LegacyResyncs:
     def begin(self, peer: str, cib: etree._Element) -> list[Effect]:
         version = CibVersion.of(cib)
         self._peers[peer] = _Resync(version, version)
-        return [LogLine("info", f"the CIB of {peer} is older than ours, {version}: sending ours"), *_send(peer, cib)]
+        return [LogLine("info", f"the CIB of {peer} is older; sending it local version {version}"), *_send(peer, cib)]
 
     def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
         """Check a peer's version after sending it the CIB, and raise the local epoch if it rejected the copy."""
@@ -68,7 +68,9 @@ class LegacyResyncs:
         renewal.attempts -= 1
         if not renewal.attempts:
             self.forget(peer)
-            return [LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting our copy as older")]
+            return [
+                LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting the local copy as older")
+            ]
         patch = patchset.create(shallow_copy(cib), messages.with_version(shallow_copy(cib), renewal.above))
         request = messages.command("cib_apply_diff", data=patch)
         request.set(messages.LIFTED_FOR, peer)

@@ -93,7 +93,11 @@ class LeaseGuard:
             self._notes.mkdir(parents=True, exist_ok=True)
             (self._notes / address).write_text(f"{card}\n{resource}")
         except OSError as error:
-            log.warning("%s: a lease that begins later covers %s only after its next start", error, address)
+            log.warning(
+                "cannot record virtual IP %s: %s; a fencing lease enabled later covers it only after its next start",
+                address,
+                error,
+            )
 
 
 def read_note(note: Path) -> tuple[str, str]:

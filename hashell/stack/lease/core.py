@@ -131,7 +131,7 @@ class Lease:
                 self._anchor = self._recent
 
     def decide(self) -> bool:
-        """Resolve the doubt if the peers' terms suffice.
+        """Decide whether a majority excluded this node while it was cut off, once enough peers have reported.
 
         Return True if this node was excluded, so that peers may have relied on its addresses being blocked.
         """
@@ -151,12 +151,15 @@ class Lease:
         return self.closed and not self.majority(witnesses)
 
     def _is_witness(self, terms: Terms) -> bool:
-        """Return whether this node was in all of the sender's majority rings since its last ring without doubt."""
+        """Return whether a peer's announcement shows that it joined no majority while this node was cut off."""
         first = dict(terms.company).get(self.me)
         return first is not None and (self._anchor - first) % _NUMBERS < _NUMBERS // 2
 
     def give_up_doubt(self) -> bool:
-        """Treat this node as excluded because some members will send no terms. Returns as `decide` does."""
+        """Assume that a majority excluded this node, because some members will never report whether it did.
+
+        Return True if peers may have relied on its addresses being blocked.
+        """
         if not self.doubt or not self.majority(self.members):
             return False
         self.doubt = False
@@ -186,7 +189,7 @@ class Lease:
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
     def overrule(self) -> None:
-        """Open the filter, even if peers rely on it."""
+        """Unblock the virtual IPs, even if peers assume that they are blocked."""
         self.told.clear()
         self.closed = False
 
@@ -216,7 +219,7 @@ class Lease:
         return min([*believed, wish] if wish else believed, default=0.0)
 
     def heard(self, node: int, terms: Terms, now: float) -> None:
-        """Record another member's terms. `now` is unslewed time."""
+        """Record another member's lease announcement. `now` is on the clock that NTP does not adjust."""
         if node == self.me or node not in self.members:
             return
         self.others[node] = terms
@@ -253,7 +256,7 @@ class Lease:
         self._repeat = True
 
     def settled(self, number: int) -> None:
-        """Retire older terms now that all members have received `number`, and open the filter if none relies on it.
+        """Forget lease announcements before `number`, which all members received; stop filtering if no lease remains.
 
         This requires a majority here; otherwise a majority elsewhere could still rely on the older terms.
         """

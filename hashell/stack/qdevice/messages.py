@@ -113,7 +113,7 @@ class QnetdMessage:
         if not values or not values[0]:
             return None
         if len(values[0]) > _WIDEST:
-            raise MessageError(f"option {option:d} with a number of {len(values[0])} bytes")
+            raise MessageError(f"option {option:d} of a qnetd message has an invalid size: {len(values[0])} bytes")
         return int.from_bytes(values[0], "big")
 
     def ring(self) -> RingIdPair | None:
@@ -151,7 +151,7 @@ def decode(buffer: bytearray) -> QnetdMessage | None:
         return None
     kind, size = _HEAD.unpack_from(buffer)
     if size > MAX_MESSAGE:
-        raise MessageError(f"a message of {size} bytes")
+        raise MessageError(f"invalid qnetd message size: {size} bytes")
     if len(buffer) < _HEAD.size + size:
         return None
     body = bytes(buffer[_HEAD.size : _HEAD.size + size])
@@ -160,11 +160,11 @@ def decode(buffer: bytearray) -> QnetdMessage | None:
     offset = 0
     while offset < len(body):
         if offset + _OPTION.size > len(body):
-            raise MessageError(f"a truncated option in a message of type {kind}")
+            raise MessageError(f"qnetd message of type {kind} has a truncated option")
         number, length = _OPTION.unpack_from(body, offset)
         offset += _OPTION.size
         if offset + length > len(body):
-            raise MessageError(f"a truncated option {number} in a message of type {kind}")
+            raise MessageError(f"qnetd message of type {kind} has a truncated option {number}")
         options.setdefault(number, []).append(body[offset : offset + length])
         offset += length
     return QnetdMessage(kind, options)

@@ -352,7 +352,11 @@ class Fencer(Operations):
         target, action = data.get("st_target") or "", data.get("st_device_action") or ""
         relay = element.get("st_remote_op") or ""
         if target.lower() != sender.lower() or action not in FENCING_ACTIONS or not relay:
-            return [LogLine("warning", f"{sender} may relay only the fencing of itself, not {action} of {target!r}")]
+            return [
+                LogLine(
+                    "warning", f"refused {action} of {target!r} from {sender}: a node may delegate only its own fencing"
+                )
+            ]
         op = FenceOp.from_request(element, at.fresh, target, action, self.local, at.wall)
         self.history.add(self._needless.note(op, at.now))
         return self._own(op, element, data, relay)

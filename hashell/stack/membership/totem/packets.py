@@ -308,7 +308,7 @@ def decode_token(data: bytes) -> OrfToken:
     rtr: list[tuple[RingId, int]] = []
     if count:
         if not 0 <= count <= MAX_RTR:
-            raise PacketError("length", f"orf_token with {count} retransmit entries")
+            raise PacketError("length", f"invalid Totem token: {count} retransmit entries")
         _require_size(data, TOKEN_SIZE + RTR_ITEM.size * count, "orf_token")
         for i in range(count):
             item = RTR_ITEM.unpack_from(data, TOKEN_SIZE + RTR_ITEM.size * i)
@@ -333,7 +333,7 @@ def decode_join(data: bytes) -> Join:
     _require_size(data, JOIN_FIELDS.size, "memb_join")
     (_, _, _, enc, nodeid, target, system_from, procs, fails, ring_seq) = JOIN_FIELDS.unpack_from(data)
     if procs > MAX_PROCESSORS or fails > MAX_PROCESSORS:
-        raise PacketError("length", f"memb_join with {procs} processors and {fails} failed")
+        raise PacketError("length", f"invalid Totem join message: {procs} members and {fails} failed nodes")
     _require_size(data, JOIN_FIELDS.size + 4 * (procs + fails), "memb_join")
     ids = struct.unpack_from(f"<{procs + fails}I", data, JOIN_FIELDS.size)
     return Join(nodeid, system_from, list(ids[:procs]), list(ids[procs:]), ring_seq, target, enc)
@@ -349,7 +349,7 @@ def decode_commit(data: bytes) -> CommitToken:
     _require_size(data, COMMIT_FIELDS.size, "memb_commit_token")
     (_, _, _, enc, nodeid, target, token_seq, rep, seq, retrans, index, count) = COMMIT_FIELDS.unpack_from(data)
     if not 0 < count <= MAX_PROCESSORS or not 0 <= index <= count:
-        raise PacketError("length", f"memb_commit_token with index {index} of {count} members")
+        raise PacketError("length", f"invalid Totem commit token: index {index} of {count} members")
     start = COMMIT_FIELDS.size + 4 * count
     _require_size(data, start + COMMIT_ENTRY.size * count, "memb_commit_token")
     addr = list(struct.unpack_from(f"<{count}I", data, COMMIT_FIELDS.size))

@@ -60,7 +60,7 @@ class CmapValue(NamedTuple):
             try:
                 return NUMBERS[self.type].unpack(self.data)[0]
             except struct.error as error:
-                raise CodecError(f"{len(self.data)} bytes for a value of type {self.type}: {error}") from None
+                raise CodecError(f"cannot decode {len(self.data)} bytes as cmap type {self.type}: {error}") from None
         if self.type == CmapType.STRING:
             return self.data.rstrip(b"\0").decode(errors="replace")
         return self.data

@@ -249,7 +249,7 @@ class Message:
     def decode(cls, data: bytes) -> Self:
         """Decode a message of this class. Raises CodecError if it is truncated or invalid."""
         if len(data) < cls.SIZE:
-            raise CodecError(f"{cls.__name__} of {len(data)} bytes instead of {cls.SIZE}")
+            raise CodecError(f"the {cls.__name__} message has {len(data)} bytes instead of {cls.SIZE}")
         items = iter(cls._head.unpack_from(data)[2:])
         values = {name: kind.value(items) for name, _, kind in cls.FIELDS}
         end = cls._head.size
@@ -257,7 +257,7 @@ class Message:
             start = end
             end = start + values[name] * array.kind.size if array.size else len(data)
             if end > len(data):
-                raise CodecError(f"{cls.__name__} of {len(data)} bytes instead of {end}")
+                raise CodecError(f"the {cls.__name__} message has {len(data)} bytes instead of {end}")
             values[name] = array.unpack(data[start:end])
         if cls.EXACT and cls._arrays and end != len(data):
             raise CodecError(f"{cls.__name__} of {len(data)} bytes declares a size of {end}")

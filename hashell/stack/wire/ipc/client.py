@@ -329,7 +329,7 @@ class IpcClient:
         if isinstance(transport, _ShmTransport):
             self._drain_responses()
             if not transport.requests.connected:
-                raise OSError(errno.ENOTCONN, "the server closed the ring")
+                raise OSError(errno.ENOTCONN, "the server closed the IPC ring buffer")
             if 0 < transport.requests.flow_control <= self._fc_max or not transport.requests.write(message):
                 self._waiting = loop.call_later(_RETRY_SECONDS, self._flush)
                 return False

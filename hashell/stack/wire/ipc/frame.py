@@ -82,10 +82,10 @@ def encode_connect_request(max_message: int, wish: int | None = SOCKET) -> bytes
 def decode_connect_request(data: bytes) -> tuple[int, int | None]:
     """Return a connection request's buffer size and preferred connection type. Raises ValueError if invalid."""
     if len(data) != CONNECT_REQUEST.size:
-        raise ValueError(f"connection request of {len(data)} bytes")
+        raise ValueError(f"the IPC connection request has an invalid size: {len(data)} bytes")
     ident, _size, max_message = CONNECT_REQUEST.unpack(data)
     if ident != AUTHENTICATE:
-        raise ValueError(f"connection request with id {ident}")
+        raise ValueError(f"the IPC connection request has an unexpected message id {ident}")
     wishes_socket = int.from_bytes(data[_PADDING:], sys.byteorder) == _WISH | SOCKET
     return int(max_message), SOCKET if wishes_socket else None
 
@@ -108,10 +108,10 @@ def encode_handshake(answer: Handshake) -> bytes:
 def decode_handshake(data: bytes) -> Handshake:
     """Decode the server's reply to a connection request. Raises ValueError if it is invalid."""
     if len(data) != CONNECT_RESPONSE.size:
-        raise ValueError(f"handshake of {len(data)} bytes instead of {CONNECT_RESPONSE.size}")
+        raise ValueError(f"the IPC handshake has {len(data)} bytes instead of {CONNECT_RESPONSE.size}")
     ident, _size, error, kind, max_message, handle, *names = CONNECT_RESPONSE.unpack(data)
     if ident != AUTHENTICATE:
-        raise ValueError(f"handshake with id {ident}")
+        raise ValueError(f"the IPC handshake has an unexpected message id {ident}")
     request, response, event = (raw.split(b"\0", 1)[0].decode(errors="replace") for raw in names)
     return Handshake(error, kind, max_message, handle, request, response, event)
 

@@ -312,7 +312,7 @@ class IpcServer:
         except OSError:
             data = b""
         if data and not connection.announced_on_setup:
-            connection.warn("bytes on the setup socket, ignored")
+            connection.warn("ignored unexpected data on the IPC setup socket")
             return
         if data:
             connection._readable()

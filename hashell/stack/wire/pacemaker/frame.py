@@ -114,15 +114,17 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
     body = message[HEADER.size :]
     if packed_size:
         if packed_size != len(body):
-            raise FrameError(f"{len(body)} compressed bytes instead of {packed_size}", ident, flags)
+            raise FrameError(
+                f"the compressed body has {len(body)} bytes, but its header declares {packed_size}", ident, flags
+            )
         try:
             body = unpack(body, plain_size, limits)
         except ValueError as error:
             raise FrameError(str(error), ident, flags) from None
     if plain_size != len(body) or not plain_size:
-        raise FrameError(f"{len(body)} bytes of text instead of {plain_size}", ident, flags)
+        raise FrameError(f"the message body has {len(body)} bytes, but its header declares {plain_size}", ident, flags)
     if body[-1] != 0:
-        raise FrameError("the text does not end with NUL", ident, flags)
+        raise FrameError("the message body does not end with NUL", ident, flags)
     return Frame(ident, flags, body[:-1], part)
 
 

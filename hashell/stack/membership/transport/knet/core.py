@@ -244,7 +244,7 @@ class KnetCore:
         if link is None:
             raise KnetError("source", f"knet data of node {node} has the wrong source address or port")
         if not frag_num or frag_seq > frag_num or (frag_num > 1 and not frag_seq) or channel:
-            raise KnetError("knet-fragment", f"knet fragment {frag_seq} of {frag_num} on channel {channel}")
+            raise KnetError("knet-fragment", f"invalid knet fragment {frag_seq} of {frag_num} on channel {channel}")
         link.counters.rx += 1
         link.counters.rx_bytes += size
         if not link.connected and not peer.active:

@@ -66,10 +66,10 @@ class Crypto:
             return body
         size = len(body) - SALT
         if size < BLOCK or size % BLOCK:
-            raise KnetError("key", "an encrypted packet of an impossible length")
+            raise KnetError("key", "cannot decrypt the packet: invalid length")
         clear = _xor(self._blocks.update(body[SALT:]), body[:-BLOCK])
         if not 1 <= clear[-1] <= BLOCK:
-            raise KnetError("key", "an encrypted packet with broken padding")
+            raise KnetError("key", "cannot decrypt the packet: invalid padding")
         return clear[: -clear[-1]]
 
     def clear_size(self, sealed: int) -> int:

@@ -110,7 +110,7 @@ def decode(data: bytes) -> Frame:
             raise KnetError("knet-short", "truncated knet data packet")
         _, _, node, seq, compress, bcast, frag_num, frag_seq, channel = DATA_FIELDS.unpack_from(data)
         if not frag_num or frag_seq > frag_num or (not frag_seq and frag_num > 1):
-            raise KnetError("knet-fragment", f"knet fragment {frag_seq} of {frag_num}")
+            raise KnetError("knet-fragment", f"invalid knet fragment number {frag_seq} of {frag_num}")
         return Data(node, seq, data[DATA_FIELDS.size :], compress, bcast, frag_num, frag_seq, channel)
     if kind in (PING, PONG):
         if len(data) < PING_FIELDS.size:

@@ -1,4 +1,4 @@
-"""The rules for curly quotes, invisible characters and control characters in the words of a command."""
+"""The rules for backslashes, curly quotes, and invisible and control characters in the words of a command."""
 
 from __future__ import annotations
 
@@ -7,10 +7,12 @@ from collections.abc import Iterable
 
 from hashell.grammar.lines import Word
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.text.characters import CURLY_QUOTES, diagnose_character, find_suspects
+from hashell.model.text.characters import CURLY_QUOTES, SuspiciousCharacter, diagnose_character, find_suspects
 from hashell.model.text.xml_format import replace_invalid_xml
 
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:[^"\\]|\\.)*+\"""", re.DOTALL)
+#: Escapes that the tokenizer needs, or that are harmless habits from the login shell: `\#uname`, `\$id`, a lone `\(`.
+_INTENDED_ESCAPE = re.compile(r"""\\[\s'"\\]|\A\\(?:[#$]|\W\Z)""")
 
 
 def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diagnostic]:
@@ -21,6 +23,8 @@ def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diag
     """
     warnings: list[Diagnostic] = []
     for word in words:
+        if word.width != len(word.text) and (removed := check_backslashes(word)):
+            warnings.append(removed)
         if word.text.isascii() and word.text.isprintable():
             continue
         unquoted = _QUOTED.sub(lambda found: " " * len(found[0]), word.typed)
@@ -33,3 +37,16 @@ def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diag
                 warning = diagnose_character(char, word.place_at(offset), refuse=False)
                 warnings.append(warning)
     return warnings
+
+
+def check_backslashes(word: Word) -> Diagnostic | None:
+    """Return a warning for the first removed backslash that escapes nothing. It omits the word, which may be secret."""
+    typed = word.typed
+    for found in _QUOTED.finditer(typed):
+        if found[0].startswith("\\") and not _INTENDED_ESCAPE.match(typed, found.start()):
+            return SuspiciousCharacter(
+                place=word.place_at(found.start()),
+                character="an unquoted backslash, which is removed",
+                hint="to keep it, put the value or pattern in single quotes",
+            )
+    return None

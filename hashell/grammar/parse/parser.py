@@ -275,12 +275,15 @@ def _suggest_word(found: str, expected: str) -> str:
     """Return a "did you mean" hint if the word resembles an expected one, else ''."""
     if expected.startswith(("<score>:", "<ticket>:")) and re.fullmatch(r"[\w+-]+", found) and "rule" not in expected:
         return f"did you mean '{found}:'?"
-    name, equals, _ = found.partition("=")
+    name, equals, value = found.partition("=")
     known = _keywords_in(expected)
     if "date part" in expected or "duration part" in expected:
         from hashell.grammar.parse.rules import DATE_PARTS
 
         known = [*DATE_PARTS, "start", "end"]
+    if equals and expected.startswith(f"{name} "):  # the name is right, and its valid values follow
+        near = closest_match(value.lower(), known, 0.7)
+        return f"did you mean '{name}={near}'?" if near else ""
     near = closest_match(name.lower(), known, 0.7)
     return f"did you mean '{near}{equals}'?" if near and near != found.lower() else ""
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from lxml import etree
 
+from hashell.grammar.lines import quote_word
 from hashell.grammar.render.clauses import RenderedStatement, Style, children, rule_text, score_text
 from hashell.grammar.render.quoting import quote
 from hashell.grammar.tree import attributes
@@ -47,7 +48,7 @@ def location(keyword: str, element: Element, style: Style) -> RenderedStatement:
     if sets:
         words += ["{", *(w for s in sets for w in resource_words(s)), "}"]
     elif element.get("rsc-pattern") is not None:
-        words.append(f"/{element.get('rsc-pattern')}/")
+        words.append(quote_word(f"/{element.get('rsc-pattern')}/"))
     else:
         words.append(element.get("rsc", ""))
     known = ("id", "rsc", "rsc-pattern", "score", "score-attribute", "node")
@@ -105,7 +106,7 @@ def _target(level: Element) -> str:
     if level.get("target-attribute") is not None:
         return f"attr:{level.get('target-attribute')}={level.get('target-value', '')}"
     if level.get("target-pattern") is not None:
-        return f"pattern:{level.get('target-pattern')}"
+        return quote_word(f"pattern:{level.get('target-pattern')}")
     return f"{level.get('target', '')}:"
 
 

@@ -11,6 +11,7 @@ import re
 from lxml import etree
 
 from hashell.grammar.lines import LogicalLine, Word, logical_lines, split_words
+from hashell.grammar.parse.characters import check_backslashes
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.quoting import quote
 from hashell.grammar.tree import KEYWORDS, Statement
@@ -64,6 +65,8 @@ def _statement(line: LogicalLine, raw: list[str], parser: CrmParser) -> list[str
     try:
         before = parser.parse_line(line)
         words = split_words(line)
+        if any(map(check_backslashes, words)):  # formatting would delete the backslash from the user's file
+            return kept
         lines = layout(before.keyword, words)
         again = logical_lines("\n".join(lines))
         if len(again) == 1 and _are_equal(before, parser.parse_line(again[0])):

@@ -113,3 +113,8 @@ def test_caret_stands_below_the_word() -> None:
 def test_the_line_with_a_fault_is_shown_without_its_secrets() -> None:
     said = complaint('primitive p Dummy params passwd="Hush" x=1 password=Hush bar')
     assert 'passwd="****" x=1 password=**** bar' in said and "Hush" not in said
+
+
+def test_a_misspelt_value_gets_a_value_as_its_hint() -> None:
+    (error,) = CrmParser().parse_text("rsc_ticket t site: a loss-policy=Fence").diagnostics
+    assert "loss-policy=fence" in error.remedy()

@@ -17,8 +17,9 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import BrokenReference, CheckWarning, DuplicateObject, UnusableMember
 from hashell.grammar.edit.defaults import add_clone_defaults, fill_defaults, normalize_parameter_names, statement_error
 from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.lost_settings import check_group_conflict, warn_of_lost_settings
 from hashell.grammar.edit.operations import add_monitor
-from hashell.grammar.edit.references import merge_references, replace_references
+from hashell.grammar.edit.references import list_references, merge_references, replace_references
 from hashell.grammar.ids import assign
 from hashell.grammar.tree import (
     CHILD_REF,
@@ -27,7 +28,6 @@ from hashell.grammar.tree import (
     DEFAULT_SET_IDS,
     KEYWORDS,
     PROPERTY_LIKE,
-    REFERENCES,
     SECTIONS,
     Statement,
     detach,
@@ -85,11 +85,6 @@ def create_in_order(config: Configuration, statements: Iterable[Statement]) -> I
         yield statement
 
 
-def _list_targets(constraint: Element) -> list[str]:
-    names = [constraint.get(attribute, "") for attribute in REFERENCES if constraint.get(attribute)]
-    return names + [ref.get("id", "") for ref in constraint.iter("resource_ref")]
-
-
 class _Applier:
     def __init__(self, config: Configuration, mode: Mode, previous: Element | None) -> None:
         self.config = config
@@ -102,7 +97,7 @@ class _Applier:
     def _constrained(self) -> set[str]:
         """The ids that constraints may refer to, which spares most new containers a search of all constraints."""
         constraints = self.config.section("constraints").iterchildren(*CONSTRAINTS)
-        return {name for constraint in constraints for name in _list_targets(constraint)}
+        return {name for constraint in constraints for name in list_references(constraint)}
 
     def apply(self, statements: Iterable[Statement]) -> None:
         ordered = sorted(convert_legacy(self.config, statements), key=creation_rank)
@@ -110,9 +105,11 @@ class _Applier:
             self.config.notes += statement.warnings
             if not statement.is_node:
                 self.store.reserve(statement.id)
-        if self.mode is not Mode.CREATE:
-            self._release_members(ordered)
-        self._resolve_references([self._apply_statement(statement) for statement in ordered])
+        redefined = [] if self.mode is Mode.CREATE else list(self._find_redefined_containers(ordered))
+        with warn_of_lost_settings(self.config, redefined):
+            for container in redefined:
+                self.config.section("resources").extend(list(container.iterchildren("primitive", "group")))
+            self._resolve_references([self._apply_statement(statement) for statement in ordered])
 
     def _member_error(self, statement: Statement, message: str, hint: str) -> HashellError:
         word = next((w for w in statement.words[2:] if w.text in message.split()), None)
@@ -318,8 +315,8 @@ class _Applier:
             return False
         return SECTIONS[keyword_of(old)][1] == SECTIONS[keyword][1]
 
-    def _release_members(self, statements: list[Statement]) -> None:
-        """Move the members of containers whose member list is being redefined to the end of `resources`."""
+    def _find_redefined_containers(self, statements: list[Statement]) -> Iterator[Element]:
+        """Yield the existing containers whose member list the statements change."""
         containers = [each for each in statements if each.keyword in ("group", "clone", "ms", "bundle")]
         there = self.config.by_name() if containers else {}
         for statement in containers:
@@ -328,10 +325,8 @@ class _Applier:
                 continue
             wanted = [r.get("id") for r in statement.element.iter(CHILD_REF)]
             held = [c for c in old if c.tag in ("primitive", "group")]
-            if [c.get("id") for c in held] == wanted:
-                continue
-            for child in held:
-                self.config.section("resources").append(child)
+            if [c.get("id") for c in held] != wanted:
+                yield old
 
     def _take_members(self, statement: Statement, element: Element, old: Element | None) -> None:
         for ref in list(element.iter(CHILD_REF)):
@@ -369,13 +364,15 @@ class _Applier:
             return
         self._constrained.add(name)
         for constraint in list(self.config.section("constraints")):
-            if not isinstance(constraint.tag, str):
+            if not isinstance(constraint.tag, str) or set(list_references(constraint)).isdisjoint(members):
                 continue
+            if conflict := check_group_conflict(constraint, name, members):
+                self.config.notes.append(conflict)
             what = f"{keyword_of(constraint)}:{constraint.get('id')}"
             redirected = [member for member in members if replace_references(constraint, member, name)]
             for member in redirected:
                 self.config.note(f"modified {what} from {member} to {name}")
-            if redirected and not merge_references(constraint, name):
+            if not merge_references(constraint, name):
                 self.config.note(f"deleted {what}, which refers only to members of {name}")
                 self.store.discard_tree(constraint)
                 detach(constraint)
@@ -383,7 +380,7 @@ class _Applier:
     def _check_targets(self, statement: Statement, element: Element) -> None:
         if statement.keyword not in ("location", "colocation", "order", "rsc_ticket"):
             return
-        names = _list_targets(element)
+        names = list_references(element)
         self._constrained.update(names)
         for name in names:
             target = self.config.find(name)

@@ -7,6 +7,7 @@ import re
 from lxml import etree
 
 from hashell.grammar.cib import Cib, object_error, object_id
+from hashell.grammar.edit.lost_settings import warn_of_lost_settings
 from hashell.grammar.edit.references import merge_references, remove_references, replace_references
 from hashell.grammar.tree import CONSTRAINTS, CONTAINERS, detach, keyword_of
 
@@ -48,12 +49,11 @@ def _sort_like(parent: Element, earlier: Element) -> None:
 
 def delete(cib: Cib, names: list[str]) -> None:
     """Delete objects and anything left dangling by that. Raises HashellError before making any change."""
-    for name in names:
-        cib.get(name)
-    for name in names:
-        element = cib.find(name)
-        if element is not None:
-            _delete(cib, element)
+    with warn_of_lost_settings(cib, [cib.get(name) for name in names], ignored=set(names)):
+        for name in names:
+            element = cib.find(name)
+            if element is not None:
+                _delete(cib, element)
     for section in list(cib.configuration):
         if section.tag in _OPTIONAL_SECTIONS and not len(section):
             detach(section)
@@ -104,7 +104,7 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
             cib.note(f"hanging {what} deleted")
             _delete(cib, constraint)
         elif etree.tostring(constraint) != before:
-            cib.note(f"constraint {what} updated")
+            cib.note(f"modified {what} from {name} to {heir}" if heir else f"constraint {what} updated")
 
 
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
@@ -167,8 +167,8 @@ def modgroup(cib: Cib, name: str, verb: str, member: str, where: str = "", ancho
             raise object_error(f"modgroup: {member} is not member of {name}", f"its members: {' '.join(members)}")
         if len(members) == 1:
             raise object_error(f"modgroup: {member} is the last member of {name}", f"use `delete {name}`")
-        child = cib.get(member)
-        cib.section("resources").append(child)
+        with warn_of_lost_settings(cib, [group]):
+            cib.section("resources").append(cib.get(member))
         return
     if verb != "add":
         raise object_error(f"modgroup: expected add|remove (found {verb})")

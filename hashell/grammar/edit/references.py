@@ -15,6 +15,12 @@ Element = etree._Element
 _SIDES = {"rsc_colocation": ("rsc", "with-rsc"), "rsc_order": ("first", "then")}
 
 
+def list_references(constraint: Element) -> list[str]:
+    """Return the ids of the resources, tags and templates that a constraint names, with repetitions."""
+    names = [constraint.get(attribute, "") for attribute in REFERENCES if constraint.get(attribute)]
+    return names + [ref.get("id", "") for ref in constraint.iter("resource_ref")]
+
+
 def replace_references(constraint: Element, old: str, new: str) -> bool:
     """Replace a constraint's references to `old` with `new`, and return whether there were any."""
     changed = False

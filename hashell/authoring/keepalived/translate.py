@@ -9,16 +9,25 @@ from hashell.authoring.keepalived.leftovers import report_leftovers
 from hashell.authoring.keepalived.pairing import pair_instances, report_conflicts
 from hashell.authoring.keepalived.reader import Item
 from hashell.authoring.keepalived.statements import ScriptWriter
-from hashell.client.diagnostics import Warned
+from hashell.client.diagnostics import Warned, failed
+
+#: Prefixes of the top-level keywords that identify a keepalived configuration.
+_KEYWORDS = ("vrrp_", "global_defs", "virtual_", "static_", "bfd_instance", "track_file", "garp_group", "~", "$")
 
 
 class Translation:
-    """Translates `files`, whose keys are node names if `named` and file names otherwise."""
+    """Translates `files`, whose keys are node names if `named` and file names otherwise. Raises HashellError."""
 
     def __init__(self, files: Mapping[str, Sequence[Item]], *, named: bool) -> None:
         remarks: list[Warned] = []
         instances: list[Instance] = []
         for host, items in files.items():
+            if items and not any(item.name.startswith(_KEYWORDS) for item in items):
+                raise failed(
+                    f"{items[0].place.file}: no keepalived block, such as vrrp_instance or global_defs, was found",
+                    "check that this is keepalived.conf, and that the files it includes are present",
+                    reason="invalid-file",
+                )
             configuration = HostConfiguration(host, items)
             instances += configuration.instances
             remarks += [*configuration.remarks, *report_leftovers(items)]

@@ -97,3 +97,10 @@ def test_deep_nesting_is_refused(hashell: Hashell) -> None:
 def test_a_wrong_file_is_abandoned(hashell: Hashell) -> None:
     result = hashell("from-keepalived", "-", stdin="Jan 1 kernel: link up\n" * 5000)
     assert result.code == 1 and result.err.count("\n") == 1
+
+
+def test_another_programs_file_is_refused(hashell: Hashell) -> None:
+    Path("1.conf").write_text(instance())
+    Path("2.conf").write_text("http {\nserver {\nlisten 80;\n}\n}\n")
+    result = hashell("from-keepalived", "node1=1.conf", "node2=2.conf")
+    assert (result.code, result.out) == (1, "") and "2.conf" in result.err

@@ -149,6 +149,7 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
         gone = [name for is_node, name in known if (is_node, name) not in kept]
         cib = Cib(space.config.root)
         objects.delete(cib, [name for name in gone if cib.find(name) is not None])
+        space.config.notes += [note for note in cib.notes if note.severity == "warning"]
         refuse_deleting_running(session, before)
         if not as_xml:
             space.keep_order(before)

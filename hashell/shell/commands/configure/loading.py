@@ -133,7 +133,9 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
         statements = convert_legacy(space.config, statements)  # push must keep the defaults that this adds
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
         if method == "push":
-            _delete_unnamed(Cib(space.config.root), statements, space.present())
+            cib = Cib(space.config.root)
+            _delete_unnamed(cib, statements, space.present())
+            space.config.notes += [note for note in cib.notes if note.severity == "warning"]
         if method != "update":
             refuse_deleting_running(session, before, fencing=False)
             if not in_order:
@@ -152,6 +154,7 @@ def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Eleme
     kinds = {s.keyword for s in statements if not s.id}
     if not any(s.is_node for s in statements):
         kinds.add("node")
+    omitted = []
     for name, is_node in [(object_id(e), e.tag == "node") for e in cib.objects() if keyword_of(e) not in kinds]:
         if (is_node, name) in named:
             continue
@@ -159,7 +162,8 @@ def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Eleme
         if element is not None and is_node:
             detach(element)
         elif element is not None:
-            objects.delete(cib, [name])
+            omitted.append(name)
+    objects.delete(cib, omitted)
 
 
 def xml_statements(text: str | bytes, path: str) -> list[Statement]:

@@ -28,10 +28,10 @@ _Reader = Callable[[], Coroutine[Any, Any, Iterable[GaugeMetricFamily]]]
 
 
 class ClusterCollector:
-    """A collector for prometheus_client. `collect` never raises."""
+    """A collector for prometheus_client. `collect` never raises. The `storage` metrics need root."""
 
-    def __init__(self, source: Source) -> None:
-        self._source = source
+    def __init__(self, source: Source, *, storage: bool = True) -> None:
+        self._source, self._storage = source, storage
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         success = GaugeMetricFamily(PREFIX + "scrape_success", "Whether a collector succeeded", labels=["collector"])
@@ -53,7 +53,7 @@ class ClusterCollector:
     def _find_readers(self) -> dict[str, _Reader]:
         """Return the collectors by name. Those for storage apply to a real node that has the tool installed."""
         readers: dict[str, _Reader] = {"pacemaker": self._pacemaker, "corosync": self._corosync}
-        if isinstance(self._source, LiveSource) and not self._source.settings.embedded:
+        if self._storage and isinstance(self._source, LiveSource) and not self._source.settings.embedded:
             if program := find_program("sbd"):
                 readers["sbd"] = partial(sbd.collect, program)
             if program := find_program("drbdsetup"):

@@ -131,6 +131,8 @@ REASONS: dict[str, dict[str, str]] = {
         "secret-differs": "The nodes hold different values of a secret or key",
         "secret-inaccessible": "A node's secrets cannot be read or written",
         "invalid-secret": "The value cannot be stored or passed to the agent",
+        "token-exists": "Another access token has this name",
+        "no-such-token": "There is no access token with this name",
         "certificate-failed": "The quorum server did not issue a certificate",
     },
     "Hosts": {

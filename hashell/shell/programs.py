@@ -10,6 +10,7 @@ PROGRAMS = {
     "simulate": "hashell.shell.simulate",
     "monitor": "hashell.tui.main",
     "exporter": "hashell.exporter.main",
+    "serve": "hashell.server.main",
     "demo": "hashell.demo",
 }
 

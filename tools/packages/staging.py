@@ -1,12 +1,13 @@
 """Staging of each package's installed file tree, shared by the Debian and RPM builders.
 
 hashell and its bundled libraries form a private virtual environment for the system Python, in /usr/lib/hashell.
-Libraries installed with pip cannot override them, and other programs do not see them.
+Libraries installed with pip cannot override them, and other programs see them only after importing hashell.
 """
 
 from __future__ import annotations
 
 import gzip
+import os
 import re
 import shutil
 from collections.abc import Sequence
@@ -28,6 +29,17 @@ from {module} import {function}
 
 sys.exit({function}())
 """
+_LOADER = '''"""Loads hashell from its private directory, whose libraries then override the distribution's."""
+
+import importlib
+import sys
+from os.path import dirname, join, realpath
+
+_here = realpath(dirname(__file__))
+sys.path.insert([realpath(entry) for entry in sys.path].index(_here), realpath(join(_here, "{site}")))
+del sys.modules[__name__]
+importlib.import_module(__name__)
+'''
 _ENVIRONMENT = "home = /usr/bin\ninclude-system-site-packages = false\nversion = {python}\n"
 _COPYRIGHT = """Copyright (C) 2026 the authors of hashell
 
@@ -76,6 +88,8 @@ def _lay_code(source: Path, release: Release, libraries: Libraries, root: Path) 
     stamp_revision(source / "hashell", site / "hashell")
     if release.is_debian:
         write(site / "system.pth", f"{_SYSTEM_LIBRARIES}\n")
+        system = root / _SYSTEM_LIBRARIES[1:]
+        write(system / "hashell.py", _LOADER.format(site=os.path.relpath(site, system)))
     write(root / HOME / "pyvenv.cfg", _ENVIRONMENT.format(python=release.python))
     python = root / HOME / "bin/python3"
     python.parent.mkdir()

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 
+from hashell.server.openapi import build_document
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.completionscripts import completion_script
 from tools.pages import (
@@ -35,6 +37,7 @@ PAGES: Mapping[str, Callable[[], str]] = {
     "docs/reference/error-codes.md": errorcodes.page,
     "docs/reference/events.md": events.page,
     "docs/reference/metrics.md": metrics.page,
+    "docs/reference/openapi.json": lambda: json.dumps(build_document(), indent=1) + "\n",
     "docs/internals/membership.md": lambda: ring.page(
         (REPO / "docs/internals/membership.md").read_text(encoding="utf-8")
     ),

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
+import sys
 import zipfile
 from pathlib import Path
 
@@ -16,7 +18,7 @@ from tools.packages import contents, hooks, libraries
 REPO = Path(__file__).resolve().parents[3]
 PROJECT = """[project]
 dependencies = ["lxml>=5", "tiny>=1"]
-optional-dependencies = { exporter = [], web = [] }
+optional-dependencies = { exporter = [], serve = [], web = [] }
 """
 needs_dpkg = pytest.mark.skipif(not shutil.which("dpkg-deb"), reason="there is no dpkg here")
 needs_rpm = pytest.mark.skipif(not shutil.which("rpmbuild"), reason="there is no rpmbuild here")
@@ -32,6 +34,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
             if (REPO / origin).is_file():
                 shutil.copy(REPO / origin, tree / origin)
     (tree / "hashell/model").mkdir()
+    (tree / "hashell/__init__.py").touch()
     shutil.copy(REPO / "hashell/model/release.py", tree / "hashell/model")
     shutil.copytree(REPO / "packaging", tree / "packaging", dirs_exist_ok=True)
     (tree / "docs").mkdir()
@@ -59,7 +62,8 @@ def _make_wheel(folder: Path, name: str, version: str) -> None:
 
 
 def test_purge_names_the_passwords_that_root_has_typed(tmp_path: Path) -> None:
-    script = hooks.scripts(REPO, "hashell", debian=True)["postrm"].replace("/root/", f"{tmp_path}/")
+    script = hooks.scripts(REPO, "hashell", debian=True)["postrm"]
+    script = re.sub(" /(root|etc|var)/", f" {tmp_path}/", script)
     assert not said("sh", "-c", script, "postrm", "purge")
     (tmp_path / ".cache/hashell").mkdir(parents=True)
     assert f"{tmp_path}/.cache/hashell" in said("sh", "-c", script, "postrm", "purge")
@@ -95,6 +99,9 @@ def test_packages_for_debian(tree: Path, monkeypatch: pytest.MonkeyPatch, tmp_pa
     assert "python3-lxml" in needed and "python3 (>= 3.13), python3 (<< 3.14)" in needed and "tiny" not in needed
     site = shell / "usr/lib/hashell/lib/python3.13/site-packages"
     assert (site / "tiny.py").exists() and (site / "hashell/model/release.py").exists()
+    importer = "import sys; sys.path.append(sys.argv[1]); import hashell.model.release as r, tiny; print(r.__file__)"
+    assert said(sys.executable, "-ISc", importer, shell / "usr/lib/python3/dist-packages").startswith(str(site))
+    assert "ExecStart=/usr/bin/hashell serve" in (shell / "usr/lib/systemd/system/hashell-serve.service").read_text()
     assert "tiny 1.2: MIT" in (shell / "usr/share/doc/hashell/copyright").read_text()
     assert f"Depends: hashell (= {version}-1~deb13)" in (node / "DEBIAN/control").read_text()
     assert (node / "usr/share/man/man8/hashelld.8.gz").exists()

@@ -1,4 +1,4 @@
-"""The man pages of hashell(1) and its monitor, simulate, exporter and demo subcommands."""
+"""The man pages of hashell(1) and its monitor, simulate, exporter, serve and demo subcommands."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from unittest import mock
 
 from hashell import demo
 from hashell.exporter import main as exporter
+from hashell.server import options as server
 from hashell.shell import simulate
 from hashell.shell.commandline import USAGE
 from hashell.shell.commandtypes import Level, iter_unique_levels
@@ -98,6 +99,7 @@ def pages(root: Level) -> Iterator[Page]:
     yield _program(monitor.build_parser(), "monitor and manage a cluster interactively", {"Keys": body(_KEYS)})
     yield _program(simulate.build_parser(), "simulate a cluster's response to events", {"Examples": _simulations()})
     yield _program(exporter.build_parser(), "metrics of a cluster for Prometheus", {})
+    yield _program(server.build_parser(), "HTTP API, load balancer checks and web console", _token_commands())
     page = Page("hashell-demo", 1, "three nodes, a web cluster, and a failover", ["hashell(1)", "hashell-monitor(1)"])
     usage, about, *options = demo.HELP.split("\n\n")
     page.part("Synopsis", f"{bold(usage.removeprefix('usage: '))}\n")
@@ -122,7 +124,8 @@ def _hashell(root: Level) -> Page:
     page.part("Options", _listed(options))
     levels = (entry(bold(one.name), f"{one.summary}: {name_of((one.name,))}(1)") for one in root.levels)
     page.part("Levels", "".join(levels))
-    programs = (entry(bold(name), f"{root.summary_of(name) or 'metrics'}: {name_of((name,))}(1)") for name in PROGRAMS)
+    summaries = {name: root.summary_of(name) for name in PROGRAMS} | {"exporter": "metrics", "serve": "HTTP server"}
+    programs = (entry(bold(name), f"{summaries[name]}: {name_of((name,))}(1)") for name in PROGRAMS)
     page.part("Programs", "".join(programs))
     page.part("Commands", commands(root))
     page.part("Examples", body(_EXAMPLES))
@@ -137,6 +140,13 @@ def _listed(lines: str) -> str:
     """Convert the two-column option list of a help text to roff."""
     rows = [line[2:] for line in lines.split("\n")]
     return "".join(entry(bold(term.strip()), about) for term, about in columns(rows))
+
+
+def _token_commands() -> dict[str, str]:
+    return {
+        parser.prog.removeprefix("hashell serve "): body(f"{parser.description}.".capitalize()) + options_of(parser)
+        for parser in server.build_token_parsers()[1:]
+    }
 
 
 def _simulations() -> str:

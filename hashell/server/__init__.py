@@ -1,0 +1,1 @@
+"""`hashell serve`: health and role checks for load balancers, the HTTP API and the web console."""

@@ -1,0 +1,132 @@
+"""The JSON bodies of requests, and their validation."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+from dataclasses import MISSING, Field, dataclass, field, fields
+from typing import Any, TypeVar
+
+from aiohttp import web
+
+from hashell import api
+from hashell.server import limits
+from hashell.server.responses import HttpError
+
+T = TypeVar("T")
+
+_NOT_IN_XML = "[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]"
+_DISRUPTIONS = {"choices": tuple(sorted(api.DISRUPTIONS))}
+
+
+@dataclass(frozen=True)
+class Login:
+    """A token to exchange for a session cookie."""
+
+    token: str
+
+
+@dataclass(frozen=True)
+class PlanRequest:
+    """The desired configuration, in the crm language. `prune` deletes the objects that it does not name."""
+
+    text: str
+    prune: bool = False
+
+
+@dataclass(frozen=True)
+class ApplyRequest(PlanRequest):
+    """The desired configuration, the disruptions to `allow`, and the id of the plan to `expect`."""
+
+    allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
+    expect: str = ""
+
+
+@dataclass(frozen=True)
+class EditPlanRequest:
+    """The complete edited configuration, and the revision that it is based on."""
+
+    text: str
+    revision: str
+
+
+@dataclass(frozen=True)
+class EditRequest(EditPlanRequest):
+    """An edited configuration, the disruptions to `allow`, and the id of the plan to `expect`."""
+
+    allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
+    expect: str = ""
+
+
+@dataclass(frozen=True)
+class ActionPlanRequest:
+    """An action. `target` is a node for standby and online, and otherwise a resource."""
+
+    action: str = field(metadata={"choices": api.ACTIONS})
+    target: str
+    node: str = ""
+
+
+@dataclass(frozen=True)
+class ActionRequest(ActionPlanRequest):
+    """An action, and the id of the plan to `expect`."""
+
+    expect: str = ""
+
+
+def refuse_request(message: str) -> HttpError:
+    """Return the error for a malformed request."""
+    return HttpError(400, "bad-request", message, "see /openapi.json")
+
+
+def check_text(name: str, value: object) -> str:
+    """Return `value` if it is a string that a CIB can hold. Raises HttpError."""
+    if not isinstance(value, str):
+        raise refuse_request(f"{name} must be a string")
+    if found := re.search(_NOT_IN_XML, value):
+        raise refuse_request(f"{name} contains the invalid character {found[0]!a} at position {found.start() + 1}")
+    return value
+
+
+async def read_body(request: web.Request, kind: type[T]) -> T:
+    """Read a request's body as the dataclass `kind`. Raises HttpError."""
+    # Browsers do not send this type across sites without CORS, which also protects the login.
+    if request.content_type != "application/json":
+        raise HttpError(415, "unsupported-media-type", "the body must be JSON", "send Content-Type: application/json")
+    try:
+        async with asyncio.timeout(limits.CLIENT_SECONDS):
+            document = json.loads(await request.read())
+    except web.HTTPRequestEntityTooLarge:
+        message = f"the body is larger than {limits.BODY_BYTES} bytes"
+        raise HttpError(413, "too-large", message, "run hashell apply on a node instead") from None
+    except TimeoutError:
+        raise HttpError(408, "timeout", f"the body did not arrive within {limits.CLIENT_SECONDS:g} s") from None
+    except (ValueError, RecursionError, ConnectionError, web.RequestPayloadError) as error:
+        raise refuse_request(f"the body is not valid JSON: {error}") from None
+    if not isinstance(document, dict):
+        raise refuse_request("the body must be a JSON object")
+    known = {each.name: each for each in fields(kind)}  # type: ignore[arg-type]
+    if unknown := sorted(document.keys() - known.keys()):
+        raise refuse_request(f"unknown key {unknown[0][:40]!a}: expected {', '.join(known)}")
+    if missing := [name for name, each in known.items() if each.default is MISSING and name not in document]:
+        raise refuse_request(f"the body lacks {', '.join(missing)}")
+    return kind(**{name: _check_value(known[name], value) for name, value in document.items()})
+
+
+def _check_value(key: Field[Any], value: object) -> object:
+    if key.type == "str":
+        return _check_choice(key, value)
+    if key.type == "bool":
+        if not isinstance(value, bool):
+            raise refuse_request(f"{key.name} must be true or false")
+        return value
+    if not isinstance(value, list):
+        raise refuse_request(f"{key.name} must be a list")
+    return tuple(_check_choice(key, item) for item in value)
+
+
+def _check_choice(key: Field[Any], value: object) -> str:
+    if (choices := key.metadata.get("choices")) and value not in choices:
+        raise refuse_request(f"invalid value for {key.name}: expected {', '.join(choices)}")
+    return check_text(key.name, value)

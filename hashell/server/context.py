@@ -1,0 +1,111 @@
+"""What request handlers work with: the server's shared state, the caller, and the cluster as the caller sees it."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import ipaddress
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import TypeVar
+
+from aiohttp import web
+
+from hashell import api
+from hashell.client.hosts import local_hostname
+from hashell.client.source import LiveSource
+from hashell.server import limits
+from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
+from hashell.server.responses import HttpError, convert_error
+from hashell.server.role_gate import RoleGate
+from hashell.server.tokens import WRITE
+from hashell.server.views import View, refuse_without_acls
+from hashell.server.watcher import Watcher
+
+T = TypeVar("T")
+
+COOKIE = "hashell_session"
+CSRF_HEADER = "X-CSRF-Token"
+
+
+@dataclass
+class Services:
+    """The state that all requests share."""
+
+    source: LiveSource
+    authenticator: Authenticator
+    watcher: Watcher
+    gate: RoleGate
+    allows_changes: bool = False
+    is_behind_proxy: bool = False
+    is_stopping: bool = False
+    # Separate from the default executor, so that slow requests cannot make the role monitor wait for a thread.
+    workers: ThreadPoolExecutor = field(default_factory=lambda: ThreadPoolExecutor(limits.WORKERS, "request"))
+    queue_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(limits.QUEUED_REQUESTS))
+
+    @property
+    def node(self) -> str:
+        return self.source.settings.name or local_hostname()
+
+    def may_change(self, caller: Caller) -> bool:
+        return self.allows_changes and caller.token.allows(WRITE)
+
+
+SERVICES = web.AppKey("services", Services)
+
+
+def find_client_address(request: web.Request) -> str:
+    """Return the client's IP address. Behind a proxy, that is the last one in X-Forwarded-For."""
+    if request.app[SERVICES].is_behind_proxy:
+        forwarded = request.headers.getall("X-Forwarded-For", [""])[-1].rpartition(",")[2]
+        with contextlib.suppress(ValueError):
+            return str(ipaddress.ip_address(forwarded.strip().partition("%")[0]))
+    return request.remote or "unknown"
+
+
+def authenticate(request: web.Request) -> Caller:
+    """Return the caller, identified by a bearer token or a session cookie. Raises HttpError."""
+    authenticator = request.app[SERVICES].authenticator
+    scheme, _, secret = request.headers.get("Authorization", "").partition(" ")
+    if scheme.lower() == "bearer":
+        return authenticator.check_token(secret.strip(), find_client_address(request))
+    if COOKIE not in request.cookies:
+        raise require_login("the request has no 'Authorization: Bearer TOKEN' header and no session")
+    caller = authenticator.check_cookie(request.cookies[COOKIE])
+    if request.method in ("GET", "HEAD") or is_same_secret(request.headers.get(CSRF_HEADER, ""), caller.csrf_token):
+        return caller
+    raise HttpError(403, "csrf", f"the {CSRF_HEADER} header is missing or wrong", "reload the page")
+
+
+async def current_view(request: web.Request) -> View:
+    """Return the caller's view of the cluster. Raises HttpError if it is stale or ACLs deny it."""
+    return await request.app[SERVICES].watcher.view(authenticate(request).token.user)
+
+
+async def run_blocking(request: web.Request, work: Callable[[], T]) -> T:
+    """Run `work` in a worker thread. Raises HttpError if too many requests wait, and in place of HashellError."""
+    services = request.app[SERVICES]
+    if services.queue_slots.locked():
+        message = f"{limits.QUEUED_REQUESTS} requests are already in progress"
+        raise HttpError(503, "busy", message, "try again later", headers={"Retry-After": "5"})
+    async with services.queue_slots:
+        try:
+            return await asyncio.get_running_loop().run_in_executor(services.workers, work)
+        except api.HashellError as error:
+            raise convert_error(error) from None
+
+
+async def call_api(request: web.Request, call: Callable[[api.Cluster], T], *, changes: bool = False) -> T:
+    """Run `call` on a connection with the caller's permissions. Without `changes`, it is read-only."""
+    services, caller = request.app[SERVICES], authenticate(request)
+    user, read_only = caller.token.user, not (changes and services.may_change(caller))
+    await services.watcher.view(user)  # fails at once where a hung daemon would occupy a worker
+
+    def work() -> T:
+        with api.connect(source=services.source, user=user, read_only=read_only, local=True) as cluster:
+            if user and not cluster.has_acls():
+                raise refuse_without_acls(user)
+            return call(cluster)
+
+    return await run_blocking(request, work)

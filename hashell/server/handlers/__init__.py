@@ -1,0 +1,1 @@
+"""The request handlers. `hashell.server.routes` assigns their paths and permissions."""

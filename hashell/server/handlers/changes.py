@@ -1,0 +1,107 @@
+"""Requests that plan or make a change, and the audit log of changes."""
+
+from __future__ import annotations
+
+import json
+import logging
+import re
+from collections.abc import Callable
+
+from aiohttp import web
+
+from hashell import api
+from hashell.server import bodies
+from hashell.server.bodies import read_body, refuse_request
+from hashell.server.context import authenticate, call_api, find_client_address
+from hashell.server.responses import convert_error, json_response
+
+_LOGGED_CHARACTERS = 200
+
+log = logging.getLogger(__name__)
+
+
+async def plan(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.PlanRequest)
+    return await _plan(request, lambda cluster: cluster.plan(body.text, prune=body.prune))
+
+
+async def apply(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.ApplyRequest)
+    expect = _read_expected_plan(request, body.expect)
+    return await _change(
+        request, "apply", lambda cluster: cluster.apply(body.text, prune=body.prune, allow=body.allow, expect=expect)
+    )
+
+
+async def plan_edit(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.EditPlanRequest)
+    return await _plan(request, lambda cluster: cluster.plan_edit(body.text, body.revision))
+
+
+async def apply_edit(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.EditRequest)
+    expect = _read_expected_plan(request, body.expect)
+    return await _change(
+        request, "edit", lambda cluster: cluster.edit(body.text, body.revision, allow=body.allow, expect=expect)
+    )
+
+
+async def plan_action(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.ActionPlanRequest)
+    return await _plan(request, lambda cluster: cluster.plan_action(body.action, body.target, body.node))
+
+
+async def apply_action(request: web.Request) -> web.Response:
+    body = await read_body(request, bodies.ActionRequest)
+    expect, words = _read_expected_plan(request, body.expect), (body.action, body.target, body.node)
+    return await _change(request, " ".join(words).strip(), lambda cluster: cluster.run_action(*words, expect=expect))
+
+
+def _read_expected_plan(request: web.Request, expect: str) -> str:
+    """Return the plan id from If-Match or the body. An empty header, as from an unset variable, is an error."""
+    header = request.headers.get("If-Match", "*")
+    if header == "*":
+        return expect
+    found = re.fullmatch(r'("?)([0-9A-Za-z]+)\1', header)
+    if found is None:
+        raise refuse_request("If-Match must be the id of one plan")
+    if expect not in ("", found[2]):
+        raise refuse_request("If-Match and expect name different plans")
+    return found[2]
+
+
+async def _plan(request: web.Request, call: Callable[[api.Cluster], api.Plan]) -> web.Response:
+    planned = await call_api(request, call, changes=True)  # a read-only connection refuses text with passwords
+    response = json_response(planned)
+    response.etag = planned.id
+    return response
+
+
+async def _change(request: web.Request, operation: str, call: Callable[[api.Cluster], api.Result]) -> web.Response:
+    """Make a change and log it. The worker thread logs, so that a cancelled request cannot lose the record."""
+    token = authenticate(request).token
+    record: dict[str, object] = {
+        "token": token.name,
+        "user": token.user,
+        "address": find_client_address(request),
+        "operation": operation[:_LOGGED_CHARACTERS],
+        "outcome": "internal",
+    }
+
+    def call_and_log(cluster: api.Cluster) -> api.Result:
+        try:
+            result = call(cluster)
+            record.update(_summarize(result), outcome="changed" if result.changed else "unchanged")
+            return result
+        except api.HashellError as error:
+            details = _summarize(error.result) if isinstance(error, api.Incomplete) else {}
+            record.update(details, outcome=convert_error(error).body.error)
+            raise
+        finally:
+            log.info("audit %s", json.dumps(record))
+
+    return json_response(await call_api(request, call_and_log, changes=True))
+
+
+def _summarize(result: api.Result) -> dict[str, object]:
+    return {"plan": result.plan_id, "changes": [f"{change.action} {change.id}" for change in result.changes]}

@@ -1,0 +1,45 @@
+"""The exporter's metrics, limited to what the caller may read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from aiohttp import web
+from prometheus_client import CollectorRegistry, generate_latest
+from prometheus_client.core import GaugeMetricFamily
+from prometheus_client.registry import Collector
+
+from hashell.client.source import LiveSource
+from hashell.exporter.collector import ClusterCollector
+from hashell.exporter.families import pacemaker_families
+from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
+from hashell.server.context import SERVICES, current_view, run_blocking
+from hashell.server.views import View
+from hashell.status.crm_mon.facts import facts_of
+from hashell.status.listing.display import Display
+
+
+@dataclass(eq=False)
+class _ViewCollector(Collector):
+    source: LiveSource
+    view: View
+
+    def collect(self) -> Iterator[GaugeMetricFamily]:
+        snapshot = self.view.unredacted
+        assert snapshot.cib is not None
+        if self.view.restricted:
+            families = pacemaker_families(facts_of(snapshot.cib, Display(), int(snapshot.when), "hashell serve"))
+        else:
+            families = ClusterCollector(self.source, storage=False).collect()
+        for family in families:
+            for labels in (sample.labels for sample in family.samples if "value" in sample.labels):
+                labels["value"] = HIDDEN if is_secret(labels["name"]) else redact_url_password(labels["value"])
+            yield family
+
+
+async def get_metrics(request: web.Request) -> web.Response:
+    registry = CollectorRegistry(auto_describe=False)
+    registry.register(_ViewCollector(request.app[SERVICES].source, await current_view(request)))
+    body = await run_blocking(request, lambda: generate_latest(registry))
+    return web.Response(body=body, headers={"Content-Type": "text/plain; version=0.0.4; charset=utf-8"})

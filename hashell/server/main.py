@@ -1,0 +1,87 @@
+"""`hashell serve`: runs the server or a token command."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import importlib.util
+import logging
+import sys
+import time
+from collections.abc import Sequence
+
+from hashell.client.diagnostics import failed
+from hashell.client.source import LiveSource, find_source
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.server.options import build_parser, build_token_parsers
+from hashell.server.tokens import Token, TokenStore, default_token_file
+from hashell.stack.interpreter import install_command
+
+_LIBRARIES = ("aiohttp", "prometheus_client")
+
+
+def main(argv: list[str]) -> int:
+    """Run the command and return its exit code."""
+    is_token_command = argv[:1] == ["token"]
+    try:
+        options = build_token_parsers()[0].parse_args(argv[1:]) if is_token_command else _parse_server_options(argv)
+    except SystemExit as error:
+        return int(ExitCode.USAGE) if error.code else 0
+    try:
+        source = find_source(node=options.node)
+        if not isinstance(source, LiveSource):
+            raise failed(f"cannot serve {source}", "unset CIB_file and CIB_shadow", reason="live-cluster-required")
+        store = TokenStore(options.tokens or default_token_file(source.settings))
+        return _run_token_command(options, store) if is_token_command else _run_server(options, source, store)
+    except HashellError as error:
+        print(error, file=sys.stderr)
+        return int(error.exit_code)
+
+
+def _parse_server_options(argv: list[str]) -> argparse.Namespace:
+    parser = build_parser()
+    options = parser.parse_args(argv)
+    if options.tls_key and not options.tls_cert:
+        parser.error("--tls-key needs --tls-cert")
+    if options.health_host and options.health_port is None:
+        parser.error("--health-host needs --health-port")
+    return options
+
+
+def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> int:
+    if missing := [name for name in _LIBRARIES if importlib.util.find_spec(name) is None]:
+        commands = " && ".join(map(install_command, missing))
+        print(f"error: the server needs {' and '.join(missing)}; install with: {commands}", file=sys.stderr)
+        return int(ExitCode.NOT_INSTALLED)
+    from hashell.server.service import serve
+
+    logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
+    logging.getLogger("hashell.server").setLevel(logging.INFO)
+    asyncio.run(serve(options, source, store))
+    return 0
+
+
+def _run_token_command(options: argparse.Namespace, store: TokenStore) -> int:
+    if options.command == "list":
+        print(_format_tokens(store.load()))
+        return 0
+    if options.command == "create":
+        print(store.create(options.name, options.user or "", options.write, plan=options.plan, days=options.expires))
+        print("The token is shown only once.", end=" ", file=sys.stderr)
+    else:
+        store.revoke(options.name)
+    print(f"Updated {store.path} on this host only; copy it to other hosts that run the server.", file=sys.stderr)
+    return 0
+
+
+def _format_tokens(tokens: Sequence[Token]) -> str:
+    def format_date(when: int) -> str:
+        return time.strftime("%Y-%m-%d", time.localtime(when)) if when else "never"
+
+    rows = [("NAME", "ACCESS", "ACL USER", "CREATED", "EXPIRES")]
+    for token in tokens:
+        expires = "expired" if token.is_expired(time.time()) else format_date(token.expires)
+        rows.append((token.name, token.access, token.user or "-", format_date(token.created), expires))
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)

@@ -1,0 +1,164 @@
+"""The file of access tokens. It stores only hashes, which cannot be used to log in."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import hashlib
+import hmac
+import json
+import os
+import re
+import secrets
+import time
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, fields
+from pathlib import Path
+
+from hashell.atomicfile import write_atomically
+from hashell.client.diagnostics import failed
+from hashell.model.cib.acl import SUPERUSERS
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.stack.wire.pacemaker.users import cluster_ids
+
+SYSTEM_TOKEN_FILE = Path("/etc/hashell/tokens.json")
+#: Levels of access. Each includes the ones before it.
+READ, PLAN, WRITE = "read", "plan", "write"
+_LEVELS = (READ, PLAN, WRITE)
+_FORMAT = 1
+_NAME = r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}"
+_LATEST_TIME = 2**35
+
+
+@dataclass(frozen=True)
+class Token:
+    """A stored token. `user` is its ACL user or "". Times are epoch seconds; `expires` is 0 for never."""
+
+    name: str
+    user: str
+    access: str
+    created: int
+    expires: int
+    digest: str
+    session_digest: str
+
+    def allows(self, access: str) -> bool:
+        return _LEVELS.index(self.access) >= _LEVELS.index(access)
+
+    def is_expired(self, now: float) -> bool:
+        return 0 < self.expires <= now
+
+
+def default_token_file(settings: NodeSettings) -> Path:
+    """Return the token file of a node. The nodes of an embedded cluster share one."""
+    return settings.state_dir.parent.parent / "tokens.json" if settings.embedded else SYSTEM_TOKEN_FILE
+
+
+def hash_secret(secret: str) -> str:
+    """Return the stored form of a secret. It has 256 random bits, so neither salt nor stretching is needed."""
+    return hashlib.sha256(secret.encode(errors="replace")).hexdigest()
+
+
+def derive_session_secret(secret: str) -> str:
+    """Return the value that stands for a token in session cookies. The token cannot be recovered from it."""
+    return hmac.new(secret.encode(), b"session", "sha256").hexdigest()
+
+
+class TokenStore:
+    """A token file, reread whenever it changes. Methods raise HashellError."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self._signature: object = None
+        self._tokens: tuple[Token, ...] = ()
+
+    def load(self) -> tuple[Token, ...]:
+        """Return all tokens, including expired ones. A missing file has none."""
+        try:
+            stat = self.path.stat()
+            signature = stat.st_ino, stat.st_ctime_ns, stat.st_size
+            if signature != self._signature:
+                self._tokens, self._signature = _parse(self.path.read_bytes()), signature
+        except FileNotFoundError:
+            return ()
+        except OSError as error:
+            remedy = "check its owner and mode, or name another file with --tokens"
+            raise failed(f"cannot read {self.path}: {error.strerror}", remedy, reason="cannot-read") from None
+        except (ValueError, RecursionError) as error:
+            remedy = "copy it from another node, or delete it and create new tokens"
+            raise failed(f"{self.path} is not a token file: {error}", remedy, reason="invalid-file") from None
+        return self._tokens
+
+    def create(self, name: str, user: str = "", write: bool = False, *, plan: bool = False, days: int = 0) -> str:
+        """Store a new token that expires after `days`, if given, and return its secret."""
+        for word in (name, user) if user else (name,):
+            if not re.fullmatch(_NAME, word):
+                raise failed(
+                    f"invalid name {word!r}", "use up to 64 letters, digits and _ . @ -", reason="invalid-name"
+                )
+        if user in SUPERUSERS:
+            raise failed(f"ACLs do not apply to {user}", "omit --user, or name an acl_target", reason="invalid-value")
+        secret, now = f"hashell_{secrets.token_hex(32)}", int(time.time())
+        access = WRITE if write else PLAN if plan else READ
+        expires = now + days * 86400 if days else 0
+        token = Token(name, user, access, now, expires, hash_secret(secret), hash_secret(derive_session_secret(secret)))
+        with self._edit() as tokens:
+            if name in tokens:
+                raise failed(f"a token named {name} exists", "revoke it, or choose another name", reason="token-exists")
+            tokens[name] = token
+        return secret
+
+    def revoke(self, name: str) -> None:
+        """Delete a token, which also ends its sessions and event streams."""
+        with self._edit() as tokens:
+            if tokens.pop(name, None) is None:
+                remedy = "list the tokens: hashell serve token list"
+                raise failed(f"{self.path} has no token named {name!r}", remedy, reason="no-such-token")
+
+    @contextlib.contextmanager
+    def _edit(self) -> Iterator[dict[str, Token]]:
+        """Provide the tokens by name and save them afterwards. A lock keeps a revocation from being overwritten."""
+        try:
+            with contextlib.suppress(FileExistsError):
+                self.path.parent.mkdir(parents=True)
+                self.path.parent.chmod(0o755)
+            lock_path = self.path.with_name(f".{self.path.name}.lock")
+            with os.fdopen(os.open(lock_path, os.O_RDONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)) as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX)
+                tokens = {token.name: token for token in TokenStore(self.path).load()}
+                yield tokens
+                self._save(list(tokens.values()))
+        except OSError as error:
+            raise self._describe_write_error(error) from None
+
+    def _describe_write_error(self, error: OSError) -> HashellError:
+        remedy = "run as root, or name another file with --tokens"
+        return failed(f"cannot write {self.path}: {error.strerror}", remedy, reason="cannot-write")
+
+    def _save(self, tokens: list[Token]) -> None:
+        is_new = not self.path.exists()
+        document = {"format": _FORMAT, "tokens": [asdict(token) for token in tokens]}
+        write_atomically(self.path, json.dumps(document, indent=2) + "\n")
+        _, group = cluster_ids(NodeSettings())
+        if is_new and group is not None and os.geteuid() == 0:  # the server may read the file, but not change it
+            os.chown(self.path, -1, group)
+            self.path.chmod(0o640)
+
+
+def _parse(data: bytes) -> tuple[Token, ...]:
+    """Parse a token file. Raises ValueError."""
+    document = json.loads(data)
+    if not (isinstance(document, dict) and document.get("format") == _FORMAT and type(document.get("tokens")) is list):
+        raise ValueError(f"expected format {_FORMAT} and a list of tokens")
+    types = {field.name: field.type for field in fields(Token)}
+    for number, entry in enumerate(document["tokens"], 1):
+        if not (
+            isinstance(entry, dict)
+            and {key: type(value).__name__ for key, value in entry.items()} == types
+            and entry["access"] in _LEVELS
+            and re.fullmatch(_NAME, entry["name"])
+            and all(0 <= entry[key] < _LATEST_TIME for key in ("created", "expires"))
+        ):
+            raise ValueError(f"token {number} is malformed")
+    return tuple(Token(**entry) for entry in document["tokens"])

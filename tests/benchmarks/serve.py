@@ -1,0 +1,106 @@
+"""The rate of health and role checks with 300 resources and 100 event subscribers, beside an empty aiohttp handler.
+
+A resource is started or stopped at the beginning of every measurement, so the server also rebuilds its status and sends
+it to each subscriber. Only answers with status 200 count.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from tests.server.harness import CONFIGURATION, Server, served_cluster, wait_until
+
+RESOURCES, SUBSCRIBERS, CONNECTIONS, SECONDS = 300, 100, 16, 3.0
+REQUIRED_RATIO = 0.5
+_PATHS = ("/health", "/resources/db/promoted")
+_BASELINE = "empty aiohttp handler"
+_EMPTY_SERVER = """
+import socket, sys
+from aiohttp import web
+async def answer(request):
+    return web.Response()
+app = web.Application()
+app.router.add_get("/health", answer)
+web.run_app(app, sock=socket.socket(fileno=int(sys.argv[1])), access_log=None, print=None)
+"""
+
+
+class _Requester(asyncio.Protocol):
+    """Repeats a request without parsing the answers, so that the server and not the client limits the rate."""
+
+    def __init__(self, path: str) -> None:
+        self._request, self.passed = f"GET {path} HTTP/1.1\r\nHost: bench\r\n\r\n".encode(), 0
+
+    def connection_made(self, transport):
+        self._transport = transport
+        transport.write(self._request)
+
+    def data_received(self, data):
+        self.passed += data.startswith(b"HTTP/1.1 200")
+        self._transport.write(self._request)
+
+
+async def _measure_rate(port: int, path: str) -> float:
+    connect, began = asyncio.get_running_loop().create_connection, time.monotonic()
+    connections = [await connect(lambda: _Requester(path), "127.0.0.1", port) for _ in range(CONNECTIONS)]
+    await asyncio.sleep(SECONDS)
+    for transport, _ in connections:
+        transport.close()
+    return sum(requester.passed for _, requester in connections) / (time.monotonic() - began)
+
+
+async def _subscribe(port: int, token: str) -> None:
+    reader, writer = await asyncio.open_connection("127.0.0.1", port)
+    writer.write(
+        f"GET /v1/events?status=true HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer {token}\r\n\r\n".encode()
+    )
+    assert b"200" in await reader.readline()
+    while await reader.read(1 << 20):
+        pass
+
+
+async def _compare(server: Server, token: str, empty_port: int, runs: int) -> dict[str, list[float]]:
+    port, actions = int(server.url.rpartition(":")[2]), itertools.cycle(("stop", "start"))
+    subscribers = [asyncio.create_task(_subscribe(port, token)) for _ in range(SUBSCRIBERS)]
+    targets = {_BASELINE: (empty_port, "/health"), **{path: (port, path) for path in _PATHS}}
+    rates: dict[str, list[float]] = {name: [] for name in targets}
+    for _, (name, target) in itertools.product(range(runs), targets.items()):
+        body = {"action": next(actions), "target": "web"}
+        reply = await asyncio.to_thread(server.request, "POST", "/v1/actions/apply", body, token)
+        assert reply.status == 200, reply.text
+        rates[name].append(await _measure_rate(*target))
+    assert not any(task.done() for task in subscribers), "a subscriber was disconnected"
+    return rates
+
+
+def main(runs: int) -> int:
+    """Print the table, and return 1 if a check is slower than required."""
+    dummies = "".join(f"primitive r{n} ocf:pacemaker:Dummy op monitor interval=600s\n" for n in range(RESOURCES))
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        served_cluster(Path(directory), 2, CONFIGURATION + dummies) as site,
+        socket.create_server(("127.0.0.1", 0)) as listener,
+    ):
+        descriptor = listener.fileno()
+        empty = subprocess.Popen([sys.executable, "-c", _EMPTY_SERVER, str(descriptor)], pass_fds=[descriptor])
+        try:
+            servers = [site.serve(node) for node in site.cluster.names]
+            (server,) = wait_until(lambda: [s for s in servers if all(s.get(path).status == 200 for path in _PATHS)])
+            rates = asyncio.run(_compare(server, site.admin_token, listener.getsockname()[1], runs))
+        finally:
+            empty.kill()
+            empty.wait()
+    medians = {name: statistics.median(values) for name, values in rates.items()}
+    print(f"\nrequests per second with {RESOURCES} resources and {SUBSCRIBERS} event subscribers, {runs} runs")
+    print(f"{'':<26} {'median':>8} {'worst':>8} {'ratio':>6}")
+    for name, median in medians.items():
+        print(f"{name:<26} {median:8.0f} {min(rates[name]):8.0f} {median / medians[_BASELINE]:6.2f}")
+    return int(min(medians.values()) < REQUIRED_RATIO * medians[_BASELINE])

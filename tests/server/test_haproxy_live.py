@@ -1,0 +1,54 @@
+"""Behind HAProxy, at most one node claims the promoted role. Network partitions are tested in the lab."""
+
+import contextlib
+import os
+import shutil
+import signal
+
+import pytest
+
+from hashell.stack.supervisor.marked import marked_processes
+from tests.server.balancer import CHECK, run_balancer
+from tests.server.harness import wait_until
+
+pytestmark = pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy (apt-get install haproxy)")
+
+
+@contextlib.contextmanager
+def frozen(pids):
+    def send(number):
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    send(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send(signal.SIGCONT)
+
+
+def test_switchover_frozen_server_and_frozen_node(site, tmp_path):
+    servers = {node: site.serve(node) for node in site.cluster.names}
+
+    def switch_over():
+        target = next(node for node in servers if node not in primaries)
+        text = f"location primary db-clone role=Promoted inf: {target}"
+        body = {"text": text, "allow": ["demote", "move", "restart"]}
+        wait_until(lambda: servers[target].request("POST", "/v1/apply", body, site.admin_token).status == 200)
+        primaries.append(balancer.wait_for_primary(but=primaries[-1]))
+
+    with run_balancer(tmp_path, {node: server.url for node, server in servers.items()}) as balancer:
+        primaries = [balancer.wait_for_primary()]
+        switch_over()
+
+        with frozen([servers[primaries[-1]].process.pid]):
+            switch_over()
+        assert servers[primaries[-2]].get(CHECK).status == 503
+
+        # Without fencing, the frozen daemons keep their connections, and only the age of the last answer counts.
+        site.load("property stonith-enabled=false\nlocation primary db-clone role=Promoted 1000: " + primaries[-1])
+        with frozen(marked_processes(site.cluster.plan.marker(primaries[-1]))):
+            primaries.append(balancer.wait_for_primary(but=primaries[-1]))
+            assert servers[primaries[-2]].get(CHECK).status == 503
+            assert balancer.list_claimants() == primaries

@@ -1,0 +1,202 @@
+"""The HTTP API of a running server: changes, events, ACLs and secrets."""
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+from hashell.server.routes import ROUTES
+from tests.server.harness import CONFIGURATION, served_cluster, wait_until
+
+SECRET, HIDDEN = "s3cr3t-value", "payroll"
+SETUP = f"""{CONFIGURATION}
+primitive vault ocf:pacemaker:Dummy params passwd={SECRET} fake="postgres://app:{SECRET}@db/app"
+primitive {HIDDEN} ocf:pacemaker:Dummy
+node 1: node1 attributes bmc_password={SECRET}
+colocation together inf: {HIDDEN} web
+role viewer read xpath:/cib
+role webmaster read xpath:/cib write ref:web deny xpath:"//*[@id='{HIDDEN}' or @rsc='{HIDDEN}']" deny xpath://acls
+acl_target viewing viewer
+acl_target limited webmaster
+property enable-acl=true
+"""
+READS = ("/v1/status", "/v1/why/web", "/v1/why/vault", "/v1/why/node1", "/v1/configuration", "/metrics")
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with served_cluster(tmp_path_factory.mktemp("site"), 1, SETUP) as running:
+        yield running
+
+
+@pytest.fixture
+def server(site):
+    return site.serve()
+
+
+def act(server, token, action, target, step="apply"):
+    return server.request("POST", f"/v1/actions/{step}", {"action": action, "target": target}, token)
+
+
+def read_until_event(stream, subject):
+    """Return the messages up to the first event about `subject`."""
+    messages = []
+    for message in stream:
+        messages.append(message)
+        if message["event"] == "event" and message["data"]["subject"] == subject:
+            return messages
+    raise AssertionError("the stream ended")
+
+
+def wait_for_check(server, path, status):
+    wait_until(lambda: server.get(path).status == status)
+
+
+def test_checks_need_no_login_and_have_no_body(server):
+    wait_for_check(server, "/resources/db/promoted", 200)
+    expected = {
+        "/health": 200,
+        "/resources/db-clone/promoted": 200,
+        "/resources/db/unpromoted": 503,
+        "/resources/web/active": 200,
+        "/resources/web/promoted": 503,
+        "/resources/absent/active": 404,
+    }
+    for path, status in expected.items():
+        wait_for_check(server, path, status)
+        assert server.get(path).text == ""
+
+
+def test_apply_follows_the_reviewed_plan_and_is_logged(site, server):
+    def post(path, text, headers=(), **more):
+        return server.request("POST", path, {"text": text, **more}, site.admin_token, headers)
+
+    text = f"primitive mail ocf:pacemaker:Dummy params passwd={SECRET}"
+    plan = post("/v1/plan", text)
+    assert [change["id"] for change in plan.json["changes"]] == ["mail"] and SECRET not in plan.text
+    reviewed = {"If-Match": plan.headers["ETag"]}
+    other = post("/v1/apply", f"{text} fake=1", reviewed)
+    assert other.status == 412 and other.json["plan"]["id"] != plan.json["id"]
+    assert post("/v1/apply", text, {"If-Match": ""}).status == 400
+    assert post("/v1/apply", text, reviewed).json["committed"]
+    assert not post("/v1/apply", text).json["changed"]
+    wait_for_check(server, "/resources/mail/active", 200)
+    assert post("/v1/apply", f"{text} meta target-role=Stopped").status == 409
+    assert post("/v1/apply", f"{text} meta target-role=Stopped", allow=["stop"]).status == 200
+    log = server.log.read_text()
+    records = [json.loads(line.partition(" audit ")[2]) for line in log.splitlines() if " audit " in line]
+    assert ("admin", ["create mail"]) in [(record["token"], record.get("changes")) for record in records]
+    assert SECRET not in log and site.admin_token not in log
+    invalid = post("/v1/plan", "\nprimitiv x")
+    assert (invalid.status, invalid.json["diagnostics"][0]["reason"]) == (422, "unknown-statement")
+    assert act(server, site.admin_token, "stop", "absent").status == 404
+
+
+def test_an_edit_keeps_secrets_and_needs_the_current_revision(site, server):
+    body = server.get("/v1/configuration", site.admin_token).json
+    body["text"] += "\ntag edited web\n"
+    assert server.request("POST", "/v1/configuration/apply", body, site.admin_token).json["committed"]
+    body["text"] += "tag again web\n"
+    assert server.request("POST", "/v1/configuration/apply", body, site.admin_token).status == 409
+    assert SECRET in (site.cluster.node_settings("node1").cib_dir / "cib.xml").read_text()
+
+
+def test_events_resume_without_gaps_and_end_on_revocation(site, server):
+    token = site.tokens.create("follower")
+    with server.events(token) as stream:
+        start = next(stream)["id"]
+        act(server, site.admin_token, "stop", "vault")
+        live = [each for each in read_until_event(stream, "vault") if each["event"] == "event"]
+    with server.events(token, headers={"Last-Event-ID": start}) as stream:
+        assert read_until_event(stream, "vault") == live
+    with server.events(token, "?status=true", {"Last-Event-ID": "elsewhere-1"}) as stream:
+        assert [next(stream)["event"] for _ in range(3)] == ["reset", "status", "heartbeat"]
+        site.tokens.revoke("follower")
+        act(server, site.admin_token, "start", "vault")
+        list(stream)
+    assert server.get("/v1/status", token).status == 401
+
+
+def test_acls_hide_a_resource_on_every_route(site, server):
+    token = site.tokens.create("limited", "limited", write=True)
+    replies = [server.get(path, token) for path in READS]
+    replies.append(act(server, token, "stop", "web", "plan"))
+    text = "primitive web ocf:pacemaker:Dummy meta target-role=Stopped"
+    replies.append(server.request("POST", "/v1/plan", {"text": text}, token))
+    assert HIDDEN in act(server, site.admin_token, "stop", "web", "plan").text
+    with server.events(token, "?status=true") as stream:
+        messages = [next(stream)]
+        act(server, site.admin_token, "stop", HIDDEN)
+        wait_for_check(server, f"/resources/{HIDDEN}/active", 503)
+        replies.append(act(server, token, "stop", "web"))
+        messages += read_until_event(stream, "web")
+    assert HIDDEN not in str(messages)
+    for reply in replies:
+        assert reply.status == 200 and HIDDEN not in reply.text, reply.text
+    hidden, absent = (server.get(f"/v1/why/{name}", token) for name in (HIDDEN, "absent"))
+    assert hidden.text == absent.text.replace("absent", HIDDEN)
+    assert server.get("/v1/health", token).status == 403
+    assert act(server, token, "stop", "vault").status == 403
+
+
+def test_acls_limit_a_token_with_write_access(site, server):
+    token = site.tokens.create("viewing", "viewing", write=True)
+    assert HIDDEN in server.get("/v1/status", token).text
+    for action, target in (("stop", "vault"), ("standby", "node1")):
+        assert act(server, token, action, target).status == 403, action
+    stranger = site.tokens.create("stranger", "stranger")
+    assert {server.get(path, stranger).status for path in (*READS, "/v1/events")} == {403}
+
+
+def test_disabling_acls_grants_nothing(site, server):
+    token = site.tokens.create("bound", "viewing", write=True)
+    site.shell("-F", "configure", "property", "enable-acl=false")
+    assert act(server, token, "stop", "vault").json["error"] == "acls-disabled"
+    wait_until(lambda: {server.get(path, token).status for path in READS} == {403})
+    for path in (*READS, "/v1/health"):
+        reply = server.get(path, site.reader_token)
+        assert reply.status == 200 and SECRET not in reply.text, path
+    for action, target in (("stop", "vault"), ("standby", "node1")):
+        reply = act(server, site.reader_token, action, target, "plan")
+        assert reply.status == 200 and SECRET not in reply.text
+        assert act(server, site.reader_token, action, target).status == 403
+
+
+def test_schemathesis_finds_no_server_error(site, server, tmp_path):
+    """For a longer search, set HASHELL_ROUNDS."""
+    rounds = os.environ.get("HASHELL_ROUNDS")
+    (tmp_path / "schemathesis.toml").write_text(
+        # 503 is the regular "no" of a check.
+        '[[operations]]\ninclude-path-regex = "^/(health|resources)"\n'
+        'checks.not_a_server_error.expected-statuses = ["200", "4xx", "503"]\n'
+    )
+    command = [
+        *(sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json", "--seed=1"),
+        *("--header", f"Authorization: Bearer {site.admin_token}", f"--max-examples={rounds or 8}"),
+        f"--phases={'coverage,fuzzing' if rounds else 'fuzzing'}",
+        "--checks=not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance",
+        *("--no-shrink", "--suppress-health-check=all"),
+        *("--request-timeout=90", "--generation-with-security-parameters=false"),
+    ]
+    # The stream never ends. Wrong logins come last, because they lock the address out.
+    skipped = ["--exclude-path=/v1/events", "--exclude-operation-id=post_v1_session"]
+    runs = [(skipped, len(ROUTES) - 2), (["--include-operation-id=post_v1_session"], 1)]
+    for selection, count in runs if rounds else runs[:1]:
+        assert server.get("/v1/status", site.admin_token).status == 200
+        done = subprocess.run([*command, *selection], cwd=tmp_path, capture_output=True, text=True)
+        print(done.stdout, done.stderr)
+        assert done.returncode == 0 and f"Tested: {count}" in done.stdout
+
+
+def test_a_stopped_cluster_is_reported_and_sigterm_ends_streams(site):
+    server = site.serve("node1", "--max-age", "3")
+    with server.events(site.reader_token) as stream:
+        site.kill_node("node1")
+        assert any(each["event"] == "heartbeat" and each["data"]["stale"] for each in stream)
+        for path in ("/health", "/resources/db/promoted", *READS):
+            assert server.get(path, site.reader_token).status == 503
+        server.process.terminate()
+        list(stream)
+    assert server.process.wait() == 0

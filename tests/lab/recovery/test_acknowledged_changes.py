@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -12,10 +11,10 @@ from lxml import etree
 
 from hashell.model.cib.version import CibVersion
 from hashell.model.exit_codes import ExitCode
-from tests.compat.test_release import RELEASE
 from tests.lab.harness import peerlab
 from tests.lab.harness.mixture import NEW, OURS, Mixture, ask
 from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.release import install_release
 
 CIB_DIR = "/var/lib/pacemaker/cib"
 CIB = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
@@ -33,9 +32,7 @@ class Cluster(Mixture):
 
     def start(self, host: Host) -> None:
         if self.has_release and host.number == 3:
-            target = host.root / peerlab.HOST_LIB.lstrip("/")
-            unpack = 'rm -r "$2/hashell" && git archive "$1" hashell | tar -x -C "$2"'
-            subprocess.run(["sh", "-c", unpack, "sh", RELEASE, str(target)], cwd=peerlab.REPO, check=True)
+            install_release(host)
         super().start(host)
 
     def wait_until_merged(self) -> None:

@@ -110,4 +110,4 @@ def test_the_state_is_shown_as_xml_and_what_changed_in_words(hashell: Hashell) -
 
 
 def test_a_single_command_says_that_nothing_stays(hashell: Hashell) -> None:
-    assert "forgotten" in hashell("cibstatus", "quorum", "false").out
+    assert "discarded" in hashell("cibstatus", "quorum", "false").out

@@ -21,12 +21,12 @@ Pairs = Iterable[tuple[str, str]]
 
 _TARGETS = ("primitive", "group", "clone", "master", "bundle", "template", "tag")
 _RELATIONS = {
-    "with": "runs with: on the same node as another resource",
+    "with": "runs with another resource, on the same node",
     "apart": "runs apart from another resource",
     "after": "starts after another resource",
     "prefers": "prefers a node, or nodes that match a rule",
-    "avoids": "avoids a node, or nodes that match a rule, if it can",
-    "never": "never runs on a node, or on nodes that match a rule",
+    "avoids": "avoids a node, or nodes that match a rule",
+    "never": "never runs on a node, or nodes matching a rule",
     "may": "may run on a node of an opt-in cluster (symmetric-cluster=false)",
     "needs": "needs the ticket of this site",
     "by-rule": "goes by the rule of another object",

@@ -41,6 +41,8 @@ VOLATILE = (
     r"(?<=call=)\d+|(?<=exec=)\d+|(?<=Ring ID:).*",
     r"(?<=Pacemaker 3.0.0\n).*",
 )
+#: The controller and the attribute manager race to write these two sections, so their order is arbitrary.
+SECTIONS = re.compile(r"( *<lrm .*?</lrm>\n)( *<transient_attributes .*?</transient_attributes>\n)", re.DOTALL)
 
 Results = dict[str, tuple[int, str]]
 
@@ -65,7 +67,7 @@ def run_calls(host: Host) -> Results:
 def run_as_agent(host: Host, call: str) -> tuple[int, str]:
     done = host.run("bash", "-c", PRELUDE + call)
     assert "Traceback" not in done.stderr, done.stderr
-    return done.returncode, re.sub("|".join(VOLATILE), "", done.stdout)
+    return done.returncode, re.sub("|".join(VOLATILE), "", SECTIONS.sub(r"\2\1", done.stdout))
 
 
 @pytest.fixture(scope="module")

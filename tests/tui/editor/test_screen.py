@@ -311,7 +311,7 @@ async def test_what_others_change_while_a_form_is_open_is_not_taken_back(key: st
         values = '<instance_attributes id="ip-instance_attributes"><nvpair id="v" name="ip" value="192.0.2.11"/>'
         theirs = path.read_text().replace('type="IPaddr2">', f'type="IPaddr2">{values}</instance_attributes>')
         path.write_text(theirs.replace('epoch="7"', 'epoch="8"'))
-        await until(pilot, lambda: "another user has also changed ip" in said(screen, "studio-header"))
+        await until(pilot, lambda: "another user has changed ip" in said(screen, "studio-header"))
         await press(pilot, "down", *["backspace"] * 20, *"192.0.2.77", "enter")
         await until(pilot, lambda: "- is their version" in shown(app) and "192.0.2.11" in shown(app))
         await press(pilot, key)

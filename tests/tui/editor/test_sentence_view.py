@@ -174,5 +174,5 @@ async def test_what_is_marked_is_taken_on_the_way_and_rubbed_out_one_by_one(conf
 async def test_the_usual_kinds_of_rules_have_a_line_each_in_a_small_terminal(config: Configuration) -> None:
     async with alone(RuleView(new_rule(config, "web"))) as (app, _):
         kinds = [str(option.prompt) for option in app.query_one(OptionList).options][:6]
-        assert kinds[0] == "runs with: on the same node as another resource"
+        assert kinds[0] == "runs with another resource, on the same node"
         assert max(map(len, kinds)) <= 46, "what is left of 80 columns beside the tree"

@@ -49,7 +49,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     if given.revoke_expired:
         return given
     if not given.ticket or "'" in given.ticket:
-        options.error("the name of a ticket is needed")
+        options.error("a ticket name is required: use --ticket NAME")
     if len(given.set_attr) != len(given.attr_value):
         options.error("each --set-attr needs its --attr-value")
     return given

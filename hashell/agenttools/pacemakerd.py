@@ -12,4 +12,4 @@ from hashell.settings import NodeSettings
 def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("pacemakerd", "Show the Pacemaker version that hashell's tools are compatible with.")
     options.parse(words)
-    options.error("this replacement only shows the version; start the node with `hashell cluster start`")
+    options.error("hashell's pacemakerd only shows the version; start the node with `hashell cluster start`")

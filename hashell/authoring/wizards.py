@@ -107,7 +107,7 @@ class Wizard:
                     f"{self.name}: {parameter.name}={value} {problem}", parameter.about, reason="invalid-value"
                 )
             if parameter.like and parameter.like not in found:
-                raise self._undefined_error(f"like of parameter {parameter.name}", parameter.like)
+                raise self._undefined_error(f"the 'like' key of parameter {parameter.name}", parameter.like)
             if parameter.like and len(split_list_value(value)) != len(split_list_value(found[parameter.like])):
                 raise failed(
                     f"{self.name}: {parameter.name} has {len(split_list_value(value))} items and {parameter.like} has "

@@ -96,7 +96,7 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
     causes = {each.node: each.explain() for each in connection.run(read_membership(source)).absent if each.cause}
     found = [Check("status-node", State.PROBLEM, text, node=node) for node, text in causes.items()]
     if votes.quorate:
-        yield Check("status-cluster", State.OK, "the ring has quorum")
+        yield Check("status-cluster", State.OK, "this partition has quorum")
         shut_out = connection.run(read_excluded_nodes(source))
         for name in (name for name in lost if name not in causes):
             message, advice = f"{name} is not in the ring", f"`cluster start {name}` brings it back"

@@ -43,7 +43,7 @@ def check_health(connection: Connection, scope: Scope | None = None) -> Report:
         advice = f"on {' or '.join(others)}, `hashell cluster health` checks the resources, too"
         with translate_errors():
             checks = tuple(network.check_voter(connection, source))
-        return Report((*checks, Check("scope", State.NOTE, "this node only votes", advice)))
+        return Report((*checks, Check("scope", State.NOTE, "this node is a voter and runs no resources", advice)))
     return Report(tuple(run_checks(Context(connection, scope or Scope()))))
 
 

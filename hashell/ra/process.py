@@ -139,7 +139,7 @@ class RunningProcess:
             # Its exit could not be detected, and a retry must not create a second instance.
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(popen.pid, signal.SIGKILL)
-            raise OSError(errno.EIO, f"it cannot be watched: {error.strerror}") from error
+            raise OSError(errno.EIO, f"cannot monitor the agent's process: {error.strerror}") from error
         if isinstance(stdin, bytes):
             running._feed(stdin)
         return running

@@ -78,7 +78,7 @@ def _guard_method(call: Callable[..., Any], name: str) -> Callable[..., Any]:
             return call(*args, **options)
         except Exception as error:
             blamed = next((arg for arg in args if isinstance(arg, Input)), None)
-            internal_error(error, f"core method {name} failed", blamed)
+            internal_error(error, f"internal error in the daemon's {name} handler", blamed)
             raise
 
     return watched

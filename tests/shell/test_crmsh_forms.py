@@ -128,7 +128,7 @@ def test_a_template_is_loaded_and_then_applied(hashell: Hashell) -> None:
     )
     result = hashell(stdin=script)
     assert "primitive office IPaddr2" in result.out
-    assert "no template is named, and none is in use" in result.err
+    assert "no template" in result.err
     assert hashell("configure", "template", "new", "apache").code == 0
     assert hashell("configure", "template", "new", "apache").code == 0
     assert "apache apache-1 office other" in hashell("configure", "template", "list", "configs").out

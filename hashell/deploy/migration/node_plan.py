@@ -69,7 +69,7 @@ def _drain_node(
         return
     name = host.name
     if cluster.movable(name):
-        note(tell, f"{name}: its services move to other nodes")
+        note(tell, f"{name}: moving its resources to other nodes")
     cluster.ask(lambda one: one.change(lambda cib: cib_markers.set_standby(cib, turn)))
     wait_drained(cluster, name)
 
@@ -81,7 +81,7 @@ def _end_standby(cluster: MonitoredCluster, name: str) -> None:
 
 def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: ProgressCallback) -> None:
     if not work.is_done(host):
-        note(tell, f"{host.name}: the node stops; {work.what}")
+        note(tell, f"{host.name}: stopping the node; {work.what}")
         work.do(host, tell)
     wait_online(cluster, host.name)
 

@@ -158,7 +158,11 @@ def _convert_requires(cib: Cib, statement: Statement) -> None:
     if _find_pairs(statement.element.iterchildren("meta_attributes"), "requires"):
         _note(cib, statement, "requires", "of an operation is left out, because meta requires overrides it")
     elif len(set(moved)) > 1:
-        raise statement_error(statement, "start and promote differ in requires", "set one value with meta requires=")
+        raise statement_error(
+            statement,
+            "the start and promote operations have different values for 'requires'",
+            "set one value with meta requires=",
+        )
     else:
         _set_meta(statement.element, "requires", moved[0])
         _note(cib, statement, "requires", f"is converted to meta requires={moved[0]}")

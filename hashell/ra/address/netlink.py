@@ -187,7 +187,7 @@ class Netlink:
                     if code := -struct.unpack_from("=i", content)[0]:
                         raise OSError(code, os.strerror(code))
                     if broken:
-                        raise OSError(errno.EAGAIN, "the list changed while it was read")
+                        raise OSError(errno.EAGAIN, "the kernel's list changed during the netlink dump")
                     return
                 yield answer, content
                 if not flags & (_DUMP | _ACKNOWLEDGE):

@@ -200,7 +200,7 @@ class AttrdCore:
         self._drop_host(name)
         was_writer = self.writer == name
         self.election.peer_lost(name, was_owner=was_writer)
-        effects: list[Effect] = [LogLine("info", f"removed the attributes of {name}, which left")]
+        effects: list[Effect] = [LogLine("info", f"removed the attributes of {name}, which left the cluster")]
         effects += [AckClient(c, r, ExitCode.INDETERMINATE) for c, r in self._waitlist.peer_lost(name)]
         if was_writer:
             self.writer = None
@@ -239,7 +239,7 @@ class AttrdCore:
             self._drop_host(element.get("attr_host", ""))
         else:
             effects.append(
-                LogLine("error", f"ignored a message of {sender} with the unknown task {quote_for_log(task)}")
+                LogLine("error", f"ignored a message from {sender} with the unknown task {quote_for_log(task)}")
             )
         return effects
 
@@ -248,7 +248,7 @@ class AttrdCore:
             return []
         if self._is_writer():
             return [
-                LogLine("notice", f"{sender} also claims to be the writer; starting an election"),
+                LogLine("notice", f"{sender} also claims to be the attribute writer; starting an election"),
                 *self._start_election(now),
             ]
         if self.writer != sender:

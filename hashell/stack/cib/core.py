@@ -152,7 +152,7 @@ class CibCore:
         """Handle a local client's request, taking ownership of `element`."""
         client = self.clients.get(client_id)
         if client is None:
-            return [LogLine("warning", f"ignored a request of the unknown client {client_id}")]
+            return [LogLine("warning", f"ignored a request from unknown client {client_id}")]
         op = element.get("cib_op", "")
         if op == "register":
             client.name = element.get("cib_clientname") or client.name
@@ -167,15 +167,15 @@ class CibCore:
         if kind is None or options & CallOption.TRANSACTION:
             why = "is not known" if kind is None else "may not be sent with the transaction option"
             log = LogLine(
-                "warning", f"refused a request of {client.name or client_id}: operation {quote_for_log(op)} {why}"
+                "warning", f"refused a request from {client.name or client_id}: operation {quote_for_log(op)} {why}"
             )
             rc = Rc.EOPNOTSUPP if kind is None else Rc.EINVAL
             return [log, *self._answer(element, rc, None)]
         if reason := find_message_violation(element):
-            log = LogLine("warning", f"refused {op} of {client.name or client_id} ({client.user}): {reason}")
+            log = LogLine("warning", f"refused {op} from {client.name or client_id} ({client.user}): {reason}")
             return [log, *self._answer(element, Rc.SCHEMA_VALIDATION, None)]
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
-            log = LogLine("error", f"refused {op} of {client.name or client_id}: {reason}")
+            log = LogLine("error", f"refused {op} from {client.name or client_id}: {reason}")
             return [log, *self._answer(element, Rc.EOPNOTSUPP, None)]
         if split_transactions.needs_splitting(self.document, element):
             return self._commit_split_transaction(element)
@@ -271,7 +271,7 @@ class CibCore:
         op = element.get("cib_op", "")
         kind = operation_kind(op)
         if kind is None:
-            return [LogLine("warning", f"ignored a message of {sender}: operation {quote_for_log(op)} is not known")]
+            return [LogLine("warning", f"ignored a message from {sender}: operation {quote_for_log(op)} is not known")]
         answered = element.get("cib_isreplyto")
         for_us = answered is not None and self._is_us(answered)
         if op == "cib_replace":

@@ -198,7 +198,7 @@ class Membership:
                 # The next DC must know that this node did not shut down cleanly.
                 peer.expected = "member"
             if was_dc:
-                self.ctx.log("notice", f"our DC {peer.name} is gone")
+                self.ctx.log("notice", f"the DC {peer.name} has left the cluster")
                 self.ctx.dc = None
                 self.ctx.raise_input("ELECTION")
         if gone and self.ctx.state is State.ELEC:

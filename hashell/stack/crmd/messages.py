@@ -107,7 +107,7 @@ class Router:
         elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
             self._release()
         elif self._is_from_other_dc(sender, message):
-            self.ctx.log("warning", f"another DC: {sender} ({task})")
+            self.ctx.log("warning", f"another node also claims to be the DC: {sender} ({task})")
             if self.ctx.state is not State.ELEC:
                 self.ctx.raise_input("ELECTION")
         else:

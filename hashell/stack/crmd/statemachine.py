@@ -254,7 +254,7 @@ class StateMachine:
     def _leave_executor(self) -> None:
         active = self.lrm.state.active()
         if active:
-            self.ctx.log("warning", f"leaving with active resources: {', '.join(active)}")
+            self.ctx.log("warning", f"exiting while resources are still active: {', '.join(active)}")
 
     def _offer_all(self) -> None:
         self.te.restart("Node join")

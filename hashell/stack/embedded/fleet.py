@@ -56,7 +56,7 @@ def _mark(marker: str) -> None:
     before, _, rest = environment.partition(f"{NODE_VARIABLE}=".encode())
     old = rest.partition(b"\0")[0]
     if len(old) != len(marker):
-        raise ValueError(f"marker {marker} differs in length from {old.decode()}")
+        raise ValueError(f"cannot replace {NODE_VARIABLE}={old.decode()} with {marker}: the lengths differ")
     start = int(Path("/proc/self/stat").read_text().rpartition(")")[2].split()[_ENVIRONMENT])
     ctypes.memmove(start + len(before) + len(NODE_VARIABLE) + 1, marker.encode(), len(marker))
     os.environ[NODE_VARIABLE] = marker

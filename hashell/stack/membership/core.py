@@ -274,7 +274,7 @@ class RingNode:
     def deliver(self, nodeid: int, payload: bytes) -> None:
         messages = self.packer.receive(nodeid, payload)
         if messages is None:
-            self._out.append(LogLine("warning", f"ignored a broken message frame of node {nodeid}"))
+            self._out.append(LogLine("warning", f"ignored a malformed message frame from node {nodeid}"))
             return
         for data in messages:
             unwrapped = unwrap_groups(data)

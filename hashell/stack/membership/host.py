@@ -204,7 +204,7 @@ class RingHost:
     def _notice_stall(self) -> None:
         lost = self.stalls.tick(read_clocks(self.now()))
         if lost:
-            log.warning("this node did not run for %.1f s: %s", lost, self.stalls.cause)
+            log.warning("the membership daemon did not run for %.1f s: %s", lost, self.stalls.cause)
             self.node.totem.stalled(lost)
 
     def perform(self, effects: list[Effect]) -> None:

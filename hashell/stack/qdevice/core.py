@@ -181,7 +181,7 @@ class Qdevice:
             return self._take()
         before, self.heuristics = self.heuristics, Heuristics.PASS if passed else Heuristics.FAIL
         if self.heuristics != before:
-            self._out.append(LogLine("notice", f"the heuristics have {'passed' if passed else 'failed'}"))
+            self._out.append(LogLine("notice", f"the quorum device heuristics have {'passed' if passed else 'failed'}"))
         if not self._listed:
             self._list_members()
             self._send(m.quorum_list(self._next(), self.quorate, self.nodes))

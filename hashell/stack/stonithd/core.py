@@ -99,7 +99,7 @@ class Fencer(Operations):
         """Handle a request from a local client."""
         known = self._clients.get(client)
         if known is None:
-            return [LogLine("warning", f"request of the unknown client {client} ignored")]
+            return [LogLine("warning", f"ignored a request from unknown client {client}")]
         op = element.get("st_op") or element.get("crm_task") or ""
         if op == "register":
             known.name = f"{element.get('st_clientname') or 'client'}.{known.pid}"
@@ -323,7 +323,7 @@ class Fencer(Operations):
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
         action = element.get("st_device_action") or ""
         if not ident or not target or action not in FENCING_ACTIONS:
-            return [LogLine("warning", f"query of {sender} names no operation, target or action, ignored")]
+            return [LogLine("warning", f"ignored a query from {sender} that lacks an operation, target or action")]
         if ident not in self.history.ops:
             asked = FenceOp.from_request(element, ident, target, action, sender, at.wall)
             self.history.add(self._needless.note(asked, at.now))

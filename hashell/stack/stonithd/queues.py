@@ -108,7 +108,10 @@ class RunQueue:
         run = self._active.get(ident)
         if run is None or not self._is_contended(run.device):
             return []
-        return [LogLine("notice", f"interrupting the monitor of {run.device.id}: the device is needed"), KillRun(ident)]
+        return [
+            LogLine("notice", f"interrupting the monitor of {run.device.id}: the device is needed for fencing"),
+            KillRun(ident),
+        ]
 
     def _advance(self, device_id: str, now: float) -> list[Effect]:
         effects: list[Effect] = []

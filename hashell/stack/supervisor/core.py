@@ -251,7 +251,7 @@ class Supervisor:
             return effects
         if name == MEMBERSHIP and code == ExitCode.OK:
             # A requested shutdown (corosync-cfgtool -H); a failure would have another code.
-            return [*effects, LogLine("notice", "membership was shut down: the node stops")] + self.stop()
+            return [*effects, LogLine("notice", "the membership daemon was shut down; stopping the node")] + self.stop()
         if name == QDEVICE.name and code == ExitCode.OK and not self.ring_lost:
             # The device was removed from the configuration. A new one takes effect at the next start.
             return effects
@@ -265,7 +265,7 @@ class Supervisor:
             return effects + self.stop(exit_code=ExitCode.FATAL)
         if name == MEMBERSHIP and not self.ring_lost:
             self.ring_lost = True
-            effects.append(LogLine("error", "membership is lost: restarting it and the daemons that depend on it"))
+            effects.append(LogLine("error", "the membership daemon exited; restarting it and its dependent daemons"))
             effects += [CancelTimer(f"respawn {c.spec.name}") for c in self._on_ring() if c.waiting]
             effects.append(SetTimer("ring grace", RING_GRACE_SECONDS))
         if self.ring_lost and (child.spec.on_ring or name == MEMBERSHIP):

@@ -256,7 +256,7 @@ class NodeProcess:
         if note.get("waiting"):
             self._apply(self._core.extend_stop(PACEMAKERD))
         if note.get("quit"):
-            log.info("a client asks to stop the node")
+            log.info("a client requested a shutdown of the node")
             self._apply(self._core.stop())
 
     # -- effects ------------------------------------------------------------------------------------------

@@ -156,7 +156,7 @@ class Watchdog:
                 self._call(_SET_TIMEOUT, self.seconds)
             self.resets_in = self._call(_GET_TIMEOUT, 0) or self.seconds
             if self.resets_in > self.seconds:
-                raise OSError(0, f"its timeout cannot be set to {self.seconds} s")
+                raise OSError(0, f"cannot set the watchdog timeout to {self.seconds} s")
         except OSError as error:
             if not self.disarm():
                 self._defect = error.strerror or str(error)

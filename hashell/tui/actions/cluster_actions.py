@@ -52,7 +52,7 @@ class ClusterActions(MonitorBase):
         if self.read_only or self.view.watched.operator is None:
             self.warn("this view is read-only")
         elif not self.view.is_present:
-            self.warn("this is not the live state: l returns to it")
+            self.warn("this is not the live state; press l to return to it")
         else:
             return True
         return False

@@ -148,7 +148,7 @@ class EditorActions(ViewActions):
             for desk in self._desks.values():
                 await desk.keep()
         except HashellError as error:
-            self.warn(f"{error}\n0 opens the draft: W saves it to another file, X discards it")
+            self.warn(f"{error}\npress 0 to open the draft: W saves it to another file, X discards it")
         else:
             await leave()
 

@@ -247,7 +247,7 @@ class ViewActions(ClusterActions):
         ]
         later = [i for i in bad if i > grid.cursor] or bad
         if not later:
-            self.notify("no problem on the board")
+            self.notify("the cluster has no problems")
             return
         grid.go_to(grid.rows[later[0]].key)
 

@@ -101,8 +101,8 @@ def test_a_restart_is_for_nodes_of_the_former_release(tmp_path: Path, standby: b
         told.append, Watcher(world), machines(world, tmp_path), ordered, Restart(), alone=True
     )
     assert not world.outdated and is_finished(world, tmp_path, "hashell")
-    assert [one.text() for one in told if "the node stops" in one.text()] == [
-        "node2: the node stops; the installed release is activated"
+    assert [one.text() for one in told if "stopping the node" in one.text()] == [
+        "node2: stopping the node; the installed release is activated"
     ]
 
 

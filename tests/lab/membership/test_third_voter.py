@@ -37,7 +37,7 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         assert "node3 was lost" in one.run("hashell", "history", "events").stdout
         two.kill()
         lab.boot(voter)
-        wait_for("quorum", lambda: "the ring has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)
+        wait_for("quorum", lambda: "has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)
         assert "without the logs of node1, node2" in voter.run("hashell", "history", "failover").stderr
         refused = voter.run("hashell", "cluster", "stop")
         assert refused.returncode and "the other nodes have no quorum" in refused.stderr, refused.stderr

@@ -319,9 +319,9 @@ def test_lost_action_times_out_and_is_recorded() -> None:
     host._execute = lambda asked: None  # type: ignore[method-assign]
     world.configure("resources", f"<resources>{DUMMY.format('a')}</resources>")
     world.run(75)
-    assert not any("no result in time" in line for line in world.hosts[3].log)
+    assert not any("timed out waiting for the result" in line for line in world.hosts[3].log)
     world.run(10)
-    assert any("a_monitor_0 on n1: no result in time" in line for line in world.hosts[3].log)
+    assert any("a_monitor_0 on n1: timed out waiting for the result" in line for line in world.hosts[3].log)
     found = world.cib.xpath("status/node_state[@uname='n1']//lrm_rsc_op[@op-status='2']")
     assert found and found[0].get("rc-code") == "1"
 

@@ -96,7 +96,7 @@ async def test_an_unusable_nowayout_watchdog_is_fed_too(tmp_path: Path, caplog: 
     with nowayout_driver(tmp_path / "watchdog") as driver:
         watchdog = Watchdog(driver.path, 1)
         for _ in range(2):
-            with pytest.raises(OSError, match="cannot be set"):
+            with pytest.raises(OSError, match="cannot set"):
                 watchdog.feed()
         await driver.wait_for_feeder()
         assert len(caplog.records) == 1

@@ -107,7 +107,7 @@ def _selected_name(session: Session, words: list[str]) -> str:
     """Return the named template, or else the current one. Raises HashellError if there is neither."""
     name = words[0] if words else session.template
     if not name:
-        raise failed("no template is named, and none is in use", "template load NAME", reason="missing-argument")
+        raise failed("no template was specified, and none is loaded", "template load NAME", reason="missing-argument")
     return name
 
 

@@ -257,7 +257,7 @@ class NodeExecutor:
         token = self.state.find(done)
         if token is None:
             level = "debug" if done.result.status == ExecStatus.CANCELLED else "info"
-            self.ctx.log(level, f"ignored result of {done.key}: not expected any more")
+            self.ctx.log(level, f"ignored result of {done.key}: the operation is no longer pending")
             return
         asked = self.state.running[token]
         done.parameters, done.removed = asked.parameters or done.parameters, asked.removed

@@ -87,7 +87,7 @@ class FailoverRunner:
             self._loss, self.unserved = _Loss(node_ids[0], version, at), node_ids[0]
         if self._loss and self._known and self._known.basis.version != version:
             self.ctx.log(
-                "info", f"failover plans are for version {self._known.basis.version} of the CIB, not {version}"
+                "info", f"failover plans are outdated: made for CIB {self._known.basis.version}, not {version}"
             )
         self.look()
 

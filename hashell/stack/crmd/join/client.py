@@ -70,7 +70,7 @@ class Joiner:
         if number != self.offers or self.ctx.dc != dc:
             return
         if rc or root is None:
-            self.ctx.log("error", f"cannot join: own CIB could not be read (error {rc})")
+            self.ctx.log("error", f"cannot join: the local CIB could not be read (error {rc})")
             self.ctx.raise_input("ERROR")
             return
         generation = etree.Element("generation_tuple")

@@ -80,7 +80,7 @@ class DcJoin:
         else:
             joiner = self.ctx.peers.get(message.get("src", ""))
             if joiner is None or not joiner.active:
-                self.ctx.log("info", f"no offer to {message.get('src')}: not an active member")
+                self.ctx.log("info", f"not sending a join offer to {message.get('src')}: not an active member")
             else:
                 self._offer(joiner)
         ourselves = self.ctx.peers.get(self.ctx.name)
@@ -114,7 +114,7 @@ class DcJoin:
         """Accept or reject a join request, and track which node has the newest CIB."""
         peer = self.ctx.peers.get(message.get("src", ""))
         if peer is None or message.get("join_id") != str(self.join_id) or peer.phase is not JoinPhase.WELCOMED:
-            self.ctx.log("info", f"ignored join request of {message.get('src')} for round {message.get('join_id')}")
+            self.ctx.log("info", f"ignored join request from {message.get('src')} for round {message.get('join_id')}")
             return
         generation = payload(message)
         refusal = self._refusal(peer, message, generation)
@@ -263,10 +263,10 @@ class DcJoin:
         peer = self.ctx.peers.get(message.get("src", ""))
         state = payload(message)
         if peer is None or peer.phase is not JoinPhase.FINALIZED or message.get("join_id") != str(self.join_id):
-            self.ctx.log("info", f"ignored join confirmation of {message.get('src')}")
+            self.ctx.log("info", f"ignored join confirmation from {message.get('src')}")
             return
         if state is None or state.tag != "node_state":
-            self.ctx.log("error", f"ignored join confirmation of {peer.name}: no node state in it")
+            self.ctx.log("error", f"ignored join confirmation from {peer.name}: it contains no node state")
             return
         if not peer.takes_orders and self._status_call in self.ctx.pending_cib:
             self._early.append(message)

@@ -230,7 +230,7 @@ class Scheduling:
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
         for peer in self.ctx.peers.active():
             if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:
-                self.ctx.log("notice", f"rejoining {peer.name} to learn which failover starts it has begun")
+                self.ctx.log("notice", f"rejoining {peer.name} to learn which resources its failover plan has started")
                 peer.phase = JoinPhase.NONE
                 self.ctx.raise_input("NODE_JOIN")
 

@@ -323,7 +323,7 @@ class TransitionEngine:
         if self.ctx.held:
             self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action_id}", self.graph.cluster_delay))
             return
-        self.ctx.log("error", f"{action.key} on {action.node}: no result in time")
+        self.ctx.log("error", f"{action.key} on {action.node}: timed out waiting for the result")
         self.graph.confirm(action)
         self.graph.fail(action)
         self._record_lost(action)

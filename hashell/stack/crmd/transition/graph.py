@@ -401,7 +401,7 @@ def _parse_synapse(element: etree._Element) -> Synapse:
 
 def _parse_action(element: etree._Element) -> Action:
     if element.tag not in ("rsc_op", "pseudo_event", "crm_event"):
-        raise GraphError(f"unknown kind of action {element.tag}")
+        raise GraphError(f"the transition graph has an unknown action type: {element.tag}")
     attributes = element.find("attributes")
     found = dict(attributes.items()) if attributes is not None else {}
     for extra in attributes.iterchildren("param") if attributes is not None else ():

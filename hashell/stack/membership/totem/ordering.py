@@ -48,7 +48,7 @@ class Ordering(RingState):
 
     def receive_mcast(self, data: bytes) -> None:
         if len(data) < MCAST_SIZE:
-            raise PacketError("short", f"mcast of {len(data)} bytes is too short")
+            raise PacketError("short", f"a Totem multicast message of {len(data)} bytes is too short")
         fields = MCAST_FIELDS.unpack_from(data)
         if fields[10] != self.ring_id.seq or fields[9] != self.ring_id.rep:
             self._handle_foreign_sender(fields[6])
@@ -183,7 +183,7 @@ class Ordering(RingState):
             self._ignore("old-token")
             return
         if (token.seq - self.last_released) & MASK >= QUEUE_SLOTS:
-            self._log("warning", f"ignored a token with sequence number {token.seq}, too far from ours")
+            self._log("warning", f"ignored a token with sequence number {token.seq}, too far from the local one")
             self._ignore("impossible-token")
             return
         self.rotations += 1

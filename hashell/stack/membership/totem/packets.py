@@ -246,11 +246,11 @@ Packet = OrfToken | Mcast | MergeDetect | Join | CommitToken | HoldCancel
 def packet_type(data: bytes) -> int:
     """Validate a datagram's header as in section 1.1 and return its packet type. Raises PacketError."""
     if len(data) < HEADER.size:
-        raise PacketError("short", f"message of {len(data)} bytes is too short")
+        raise PacketError("short", f"a Totem message of {len(data)} bytes is too short")
     if data[0] != 0x70 or data[1] != 0xC0:
         magic = data[0] | data[1] << 8
         if magic == MAGIC_SWAPPED:
-            raise PacketError("byte-order", "message of a node with the opposite byte order")
+            raise PacketError("byte-order", "the sender uses the opposite byte order, which is not supported")
         raise PacketError("magic", f"bad magic number (probably sent by {guess_sender(data)})")
     if data[2] != VERSION:
         raise PacketError("version", f"unsupported version {data[2]}")

@@ -79,7 +79,7 @@ def next_ring(known: Sequence[int]) -> int:
         new = (number + 4) & RING_MASK
         if not any(new == other or is_older_ring(new, other) for other in known):
             return new
-    raise AssertionError("no ring number is newer than all known ones")
+    raise AssertionError("cannot choose a ring sequence number above those of all peers")
 
 
 class UpperLayer(Protocol):

@@ -267,7 +267,7 @@ class VoteQuorum:
         node.expected = info.expected if quorate or self.tracks else self.us.expected
         if self.lms and info.votes > 1:
             self.lms = False
-            self.out.append(LogLine("warning", "LMS is disabled: a node has more than one vote"))
+            self.out.append(LogLine("warning", "last_man_standing is disabled: a node has more than one vote"))
         after = (node.votes, node.expected, node.flags, node.state)
         if new or node is self.us or info.flags & Flag.FIRST or before != after:
             self._recalculate(allow_decrease, by_nodes)

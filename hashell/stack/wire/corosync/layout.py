@@ -81,13 +81,13 @@ class Name(Kind):
 
     def items(self, value: Any) -> Iterable[Any]:
         if len(value) > self._room:
-            raise CodecError(f"a name of {len(value)} bytes is longer than {self._room}")
+            raise CodecError(f"a Corosync name of {len(value)} bytes exceeds the limit of {self._room}")
         return len(value), value
 
     def value(self, items: Iterator[Any]) -> Any:
         length, data = next(items), next(items)
         if length > self._room:
-            raise CodecError(f"a name declares {length} bytes, more than {self._room}")
+            raise CodecError(f"a Corosync name declares {length} bytes; the limit is {self._room}")
         return data[:length]
 
 
@@ -132,7 +132,7 @@ class Slots(Kind):
     def value(self, items: Iterator[Any]) -> Any:
         count = next(items) if self._counted else self._room
         if count > self._room:
-            raise CodecError(f"a message declares {count} values, more than {self._room}")
+            raise CodecError(f"a Corosync IPC message declares {count} values; the limit is {self._room}")
         return _unpack_values(self._kind, next(items), count)
 
 
@@ -319,7 +319,7 @@ class Codec:
 def message_id(data: bytes) -> int:
     """Return the id in a message's header. Raises CodecError if the header is truncated."""
     if len(data) < HEADER.size:
-        raise CodecError(f"a message of {len(data)} bytes is shorter than its header")
+        raise CodecError(f"a Corosync IPC message of {len(data)} bytes is shorter than its header")
     return int(HEADER.unpack_from(data)[0])
 
 
@@ -331,5 +331,5 @@ def plain_response(ident: int, error: int = CsError.OK) -> bytes:
 def response_error(data: bytes) -> int:
     """Return the cs_error_t of a response. Raises CodecError if it is too short."""
     if len(data) < _RESPONSE_HEADER:
-        raise CodecError(f"a response of {len(data)} bytes is shorter than its header")
+        raise CodecError(f"a Corosync IPC response of {len(data)} bytes is shorter than its header")
     return int(struct.unpack_from("=i", data, 16)[0])

@@ -204,7 +204,7 @@ class IpcClient:
             if handshake.error:
                 raise OSError(-handshake.error, os.strerror(abs(handshake.error)))
             if handshake.kind not in (qbframe.SOCKET, qbframe.SHM):
-                raise OSError(errno.ENOTSUP, f"unknown connection type {handshake.kind}")
+                raise OSError(errno.ENOTSUP, f"the IPC handshake has an unknown connection type {handshake.kind}")
             rings = handshake.kind == qbframe.SHM
             self._transport = _ShmTransport(handshake, setup) if rings else _SocketTransport(handshake)
         except BaseException:

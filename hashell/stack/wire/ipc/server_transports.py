@@ -71,7 +71,7 @@ class SocketServerTransport:
         except BlockingIOError:
             return None
         if sender not in (None, uid):
-            warn(f"dropped a datagram sent to it by uid {sender}")
+            warn(f"dropped an IPC datagram from unexpected uid {sender}")
             return b""
         self.responses.connect()
         return message

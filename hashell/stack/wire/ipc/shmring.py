@@ -113,7 +113,7 @@ class Ring:
         read = _WORD.unpack_from(self._header, 4)[0]
         size = self._word(read)
         if self._word(read + 1) != COMMITTED or size > self._words * 4:
-            raise RingError(errno.EBADMSG, "damaged ring buffer")
+            raise RingError(errno.EBADMSG, "the IPC ring buffer is damaged")
         start = (read + 2) % self._words * 4
         head = min(size, self._words * 4 - start)
         message = self._data[start : start + head] + self._data[: size - head]

@@ -104,7 +104,7 @@ class ServerRing:
     def _field(self, offset: int) -> int:
         raw = os.pread(self._header, 4, offset)
         if len(raw) < 4:
-            raise RingError(errno.EBADMSG, "its ring buffer was truncated")
+            raise RingError(errno.EBADMSG, "the IPC ring buffer was truncated")
         return int.from_bytes(raw, sys.byteorder)
 
     @property
@@ -125,7 +125,7 @@ class ServerRing:
         change = _OP_ADD | _COMPARE_NEVER | (step & 0xFFF) << 12
         word = ctypes.c_void_p(self._address)
         if self._libc.syscall(self._call, word, _FUTEX_WAKE_OP, 1, ctypes.c_void_p(0), word, change) < 0:
-            raise RingError(ctypes.get_errno(), "its semaphore is not accessible")
+            raise RingError(ctypes.get_errno(), "cannot access the IPC semaphore")
 
     # -- chunks -------------------------------------------------------------------------------------------
 
@@ -136,7 +136,7 @@ class ServerRing:
         if head < size:
             found += os.pread(self._data, size - head, 0)
         if len(found) < size:
-            raise RingError(errno.EBADMSG, "its ring buffer was truncated")
+            raise RingError(errno.EBADMSG, "the IPC ring buffer was truncated")
         return found
 
     def _put(self, word: int, content: bytes) -> None:
@@ -154,7 +154,7 @@ class ServerRing:
         """Append a message; False when there is no room now. Raises OSError when the ring is damaged."""
         write, read = self._position, self._field(shmring.READ_POSITION)
         if read >= self._words:
-            raise RingError(errno.EBADMSG, "its ring buffer is damaged")
+            raise RingError(errno.EBADMSG, "the IPC ring buffer is damaged")
         if write == read:
             free = 0 if self.unread else self._words
         else:
@@ -174,7 +174,7 @@ class ServerRing:
             return None
         size, magic = _PAIR.unpack(self._get(self._position, 8))
         if magic != shmring.COMMITTED or size > limit:
-            raise RingError(errno.EBADMSG, "its ring buffer is damaged")
+            raise RingError(errno.EBADMSG, "the IPC ring buffer is damaged")
         message = self._get(self._position + 2, size)
         self._put(self._position, _PAIR.pack(0, shmring.RECLAIMED))
         self._position = (self._position + 2 + (size + 3) // 4) % self._words

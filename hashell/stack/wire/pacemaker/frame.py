@@ -99,7 +99,7 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
     """Decode a message of either format, or one part of a multipart message. Raises FrameError."""
     if len(message) < HEADER.size:
         ident = struct.unpack_from("=i", message)[0] if len(message) >= 4 else 0
-        raise FrameError(f"a message of {len(message)} bytes is shorter than the header", ident)
+        raise FrameError(f"an IPC message of {len(message)} bytes is shorter than the header", ident)
     part, packed_size = None, 0
     if identify_format(message) is Format.LEGACY:
         ident, size, _error, plain_size, packed_size, flags, version = HEADER.unpack_from(message)
@@ -108,9 +108,9 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
         if flags & (MULTIPART | MULTIPART_END):
             part = number
     if version > VERSION:
-        raise FrameError(f"header version {version} is newer than {VERSION}", ident, flags)
+        raise FrameError(f"IPC header version {version} is newer than the supported {VERSION}", ident, flags)
     if size != len(message):
-        raise FrameError(f"a message of {len(message)} bytes declares a size of {size}", ident, flags)
+        raise FrameError(f"an IPC message of {len(message)} bytes declares a size of {size}", ident, flags)
     body = message[HEADER.size :]
     if packed_size:
         if packed_size != len(body):
@@ -122,9 +122,11 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
         except ValueError as error:
             raise FrameError(str(error), ident, flags) from None
     if plain_size != len(body) or not plain_size:
-        raise FrameError(f"the message body has {len(body)} bytes, but its header declares {plain_size}", ident, flags)
+        raise FrameError(
+            f"the IPC message body has {len(body)} bytes, but its header declares {plain_size}", ident, flags
+        )
     if body[-1] != 0:
-        raise FrameError("the message body does not end with NUL", ident, flags)
+        raise FrameError("the IPC message body does not end with NUL", ident, flags)
     return Frame(ident, flags, body[:-1], part)
 
 
@@ -135,9 +137,9 @@ def unpack(packed: bytes, plain_size: int, limits: TextLimits = PRIVILEGED_XML_L
     try:
         plain = decompressor.decompress(packed, plain_size + 1)
     except (OSError, EOFError) as error:
-        raise ValueError(f"the compressed text is damaged: {error}") from None
+        raise ValueError(f"the compressed IPC message is damaged: {error}") from None
     if len(plain) != plain_size:
-        raise ValueError(f"the compressed text has {len(plain)} bytes instead of {plain_size}")
+        raise ValueError(f"the compressed IPC message has {len(plain)} bytes instead of {plain_size}")
     return plain
 
 

@@ -234,16 +234,16 @@ class ClusterLink:
             element = parse_untrusted(message.text, PRIVILEGED_XML_LIMITS)
         except cpgframe.Dropped as reason:
             if not reason.silent:
-                log.warning("dropped a message of node %d: %s", nodeid, reason)
+                log.warning("dropped a message from node %d: %s", nodeid, reason)
             return
         except (UntrustedXmlError, etree.XMLSyntaxError) as error:
-            log.warning("dropped a message of node %d with invalid XML: %s", nodeid, error)
+            log.warning("dropped a message from node %d with invalid XML: %s", nodeid, error)
             return
         if is_refused(self._settings, element):
-            log.warning("refused a message of node %d that crashed this daemon before: %s", nodeid, element.tag)
+            log.warning("refused a message from node %d that crashed this daemon before: %s", nodeid, element.tag)
             return
         if is_too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
-            log.warning("dropped a message of node %d with more than %d levels", nodeid, MESSAGE_LEVELS)
+            log.warning("dropped a message from node %d with XML nested over %d levels deep", nodeid, MESSAGE_LEVELS)
             return
         sender = self.peers.get(nodeid)
         before = sender.name
@@ -256,7 +256,7 @@ class ClusterLink:
         try:
             self._on_message(sender, element)
         except Exception as error:
-            internal_error(error, f"a message of {sender.name} could not be handled: {element.tag}", element)
+            internal_error(error, f"cannot handle a message from {sender.name}: {element.tag}", element)
 
     def _beat(self) -> None:
         self._notice_pause()
@@ -281,7 +281,7 @@ class ClusterLink:
         self._joined = self._joined or not change.evicted
         self._on_peers(change.members, change.joined, change.left)
         if change.evicted and self._joined:
-            log.error("node %s is not in the group %s any more", self.name, self.group)
+            log.error("node %s has left the process group %s", self.name, self.group)
             self._lost()
 
     def _apply_nodelist(self, listed: ConfiguredNodes) -> None:

@@ -218,7 +218,7 @@ class KnetCore:
         peer = self._peer(frame.node, source)
         link = peer.links.get(frame.link if isinstance(frame, (Ping, Pmtud)) else number)
         if link is None or (self.config.block_unlisted and link.target[0] != source[0]):
-            raise KnetError("source", f"knet packet of node {frame.node} has the wrong source address")
+            raise KnetError("source", f"a knet packet from node {frame.node} has the wrong source address")
         link.counters.rx += 1
         link.counters.rx_bytes += len(data)
         if isinstance(frame, Pmtud):
@@ -234,15 +234,15 @@ class KnetCore:
         if peer is not None:
             return peer
         if node == self.me:
-            raise KnetError("duplicate-id", f"a packet with our own node id {node}: {source[0]} uses the same one")
-        raise KnetError("unknown-node", f"a packet of node {node}, which is not in our nodelist")
+            raise KnetError("duplicate-id", f"duplicate node id: {source[0]} uses this node's id {node}")
+        raise KnetError("unknown-node", f"the sender, node {node}, is not in the local nodelist")
 
     def _data(self, clear: bytes, size: int, source: tuple[str, int], now: float) -> None:
         _, _, node, seq, model, _, frag_num, frag_seq, channel = DATA_FIELDS.unpack_from(clear)
         peer = self._peer(node, source)
         link = peer.sources.get(source)
         if link is None:
-            raise KnetError("source", f"knet data of node {node} has the wrong source address or port")
+            raise KnetError("source", f"knet data from node {node} has the wrong source address or port")
         if not frag_num or frag_seq > frag_num or (frag_num > 1 and not frag_seq) or channel:
             raise KnetError("knet-fragment", f"invalid knet fragment {frag_seq} of {frag_num} on channel {channel}")
         link.counters.rx += 1

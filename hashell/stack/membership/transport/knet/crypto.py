@@ -61,7 +61,7 @@ class Crypto:
         """Check and decrypt one packet. Raises KnetError."""
         body, tag = data[: -self._tag], data[-self._tag :]
         if not hmac.compare_digest(self._signature(body), tag):
-            raise KnetError("key", "a packet that is not signed with our key")
+            raise KnetError("key", "the packet is not signed with this node's authkey")
         if not self.encrypts:
             return body
         size = len(body) - SALT

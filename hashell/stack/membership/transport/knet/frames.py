@@ -101,7 +101,7 @@ Frame = Data | Ping | Pmtud
 def decode(data: bytes) -> Frame:
     """Decode a plaintext knet packet. Raises KnetError."""
     if len(data) < 7:
-        raise KnetError("knet-short", f"{len(data)} bytes, too short for knet")
+        raise KnetError("knet-short", f"a packet of {len(data)} bytes is too short for knet")
     if data[0] != VERSION:
         raise KnetError("knet-version", f"unknown knet version {data[0]}")
     kind = data[1]

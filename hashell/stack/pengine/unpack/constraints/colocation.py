@@ -48,7 +48,13 @@ def unpack_colocation(ws: WorkingSet, element: _Element) -> None:
     """Parse an `rsc_colocation` element, with or without resource sets."""
     names = element.get("rsc"), element.get("with-rsc")
     if element.find("resource_set") is None and all(tag_members(ws, name) is not None for name in names):
-        config_error(ws, "constraint", element, id=element.get("id") or "", value="both sides are tags")
+        config_error(
+            ws,
+            "constraint",
+            element,
+            id=element.get("id") or "",
+            value="a constraint cannot relate two tags or templates",
+        )
         return
     expanded = expand_tags(ws, element, _SIDES)
     if expanded is None:

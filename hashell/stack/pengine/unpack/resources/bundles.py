@@ -120,7 +120,7 @@ def _unpack_network(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, ne
         if source:
             launch.ports.append(Port(source, target or source))
         else:
-            config_error(ws, "resource", mapping, id=rsc.id, value="port-mapping without port or range")
+            config_error(ws, "resource", mapping, id=rsc.id, value="a port-mapping needs a port or a range")
 
 
 def _unpack_storage(launch: ContainerSettings, storage: _Element | None) -> bool:

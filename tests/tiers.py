@@ -16,6 +16,7 @@ SLOW = (
     "agenttools/test_crm_ticket.py",
     "compat/*",
     "conformance/*",
+    "contrib/*",
     "deploy/migration/*",
     "examples/*",
     "health/test_unblock.py",

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import json
-from typing import Any
-
 from hashell.api.context import Context
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.source import LiveSource
@@ -17,8 +14,8 @@ from hashell.status.ring.advice import CANNOT_JOIN
 from hashell.status.ring.lease import expected_lease
 from hashell.status.ring.peers import inspect_absent_nodes
 from hashell.status.ring.services import read_excluded_nodes, read_membership, voters_of
-from hashell.status.why import explain
-from hashell.status.why.answer import Answer, Cause, Explanation
+from hashell.status.why import build_explanation
+from hashell.status.why.answer import Explanation
 from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.node_explanation import explain_node, explain_voter, is_node
@@ -50,14 +47,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
             return mark_excluded_nodes(explain_voter(names[0], here=voters[names[0]]), excluded)
     fencing = context.run(ask_fencing_history(context.cluster())) if is_live else ()
     lease = context.run(expected_lease(source if is_live else None))
-    lines = explain(cib, *names, form="json", lease=lease, fencing=fencing, waits=waits, excluded=excluded)
-    return json.loads("\n".join(lines), object_hook=_decode)
-
-
-def _decode(fields: dict[str, Any]) -> object:
-    """Rebuild one part of an explanation from its JSON form."""
-    kind: Any = Explanation if "answers" in fields else Answer if "question" in fields else Cause
-    return kind(**{name: tuple(value) if isinstance(value, list) else value for name, value in fields.items()})
+    return build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded)
 
 
 def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set[str]:

@@ -48,6 +48,17 @@ def read_secret_directory(directory: Path, cib: Element, resources: Collection[s
     return values
 
 
+def require_readable_value(context: Context, value: str) -> None:
+    """Raise HashellError if a node may run Pacemaker, and that would truncate the value."""
+    cluster = context.cluster()
+    if not is_portable(value) and not all(context.run(cluster.is_ours(n)) for n in context.cib().member_names()):
+        raise failed(
+            "Pacemaker cannot read this value, and not every node is known to run hashell",
+            "use one line of 1 to 254 bytes without white space at its end",
+            reason="unsupported-on-pacemaker",
+        )
+
+
 class SecretSync:
     """The secret files to write so that the nodes have `values` and all that the CIB `after` newly requires.
 
@@ -105,13 +116,7 @@ class SecretSync:
             action = "create" if all(copy.data is None for copy in copies.values()) else "update"
             states = ", ".join(f"{state} on {node}" for node, state in wrong.items())
             self.changes.append(Change("/".join(secret), "secret", action, states, HIDDEN))
-            if not is_portable(value):
-                self._context.tell(
-                    Warned(
-                        message=f"Pacemaker nodes would truncate secret {secret}",
-                        hint="they read one line of up to 254 bytes",
-                    )
-                )
+            require_readable_value(self._context, value)
 
     def deliver(self, commit: Callable[[], None]) -> None:
         """Write the files, then call `commit`. If either fails, restore the former files."""

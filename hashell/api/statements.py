@@ -34,7 +34,7 @@ def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
             )
         if deletes and name and not text.strip():
             raise failed(f"{name} is empty", "omit the file, or put a comment in it", reason="empty-configuration")
-        parsed = parser.parse_text(text.removeprefix("\ufeff").replace("\r\n", "\n"), name)
+        parsed = parser.parse_text(text.removeprefix("\ufeff").replace("\r\n", "\n"), name or "<text>")
         result.diagnostics += parsed.diagnostics
         result.statements += parsed.statements
         for statement in parsed.statements if parsed.ok else ():

@@ -141,6 +141,11 @@ class LiveCluster(Cluster):
         return self._error_for_result("reading the configuration", error.rc)
 
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
+        if self._cib.user:
+            from hashell.client.acl_guard import may_create_bare_elements
+
+            if not await may_create_bare_elements(self.settings, self._cib.user, old, new):
+                raise self._error_for_result("the change", Rc.EACCES)
         if is_acl_filtered(old):
             await self._commit_by_object(old, new)
             return

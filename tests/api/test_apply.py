@@ -167,3 +167,8 @@ def test_invalid_input_changes_nothing(site: api.Cluster, cib_file: Path, text: 
     with pytest.raises(api.HashellError) as error:
         site.apply(text, prune=True, allow=api.DISRUPTIONS)
     assert error.value.exit_code == 65 and cib_file.read_bytes() == before and not Path("ran").exists()
+
+
+def test_the_daemons_properties_are_not_overridden(site: api.Cluster, hashell: Hashell) -> None:
+    hashell("configure", "property", "cluster-name=real", "have-watchdog=true")
+    assert not site.plan("property cluster-name=exported have-watchdog=false").changed

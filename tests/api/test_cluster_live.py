@@ -86,6 +86,7 @@ def test_acls_apply_to_every_kind_of_change(live: api.Cluster) -> None:
         for method, argument in (
             (reader.stop, "www"),
             (reader.apply, "location l www 5: node1"),
+            (reader.apply, "tag t www"),
             (reader.cleanup, ""),
             (reader.online, "node2"),
         ):
@@ -132,3 +133,19 @@ def test_a_run_killed_after_any_write_is_completed_by_the_next(live: api.Cluster
             break
         reset(live)
     assert writes == 4, "the stop, the secret on two nodes, and the commit"
+
+
+def test_a_failover_a_standby_and_a_stop_are_no_drift(live: api.Cluster) -> None:
+    """This loses a node, so it must stay the last test."""
+    text, lost = WEB + "property cluster-name=shop no-quorum-policy=ignore", live.status().dc
+    survivor = "node1" if lost == "node2" else "node2"
+    live.apply(text + f"\nlocation pin web inf: {lost}", allow={"move"}, wait=DEADLINE)
+    with api.connect(node=lost) as stale, api.connect(node=survivor) as other:
+        events = other.events(timeout=DEADLINE)
+        assert run("-y", "-N", survivor, "cluster", "stop", lost).code == 0
+        next(event for event in events if other.status().dc == survivor)
+        with pytest.raises(api.HashellError):
+            stale.status()
+        assert not other.apply(text, wait=DEADLINE).changed and locate(other, "www") == (survivor,)
+        assert other.stop("web").changed and other.standby(survivor).changed
+        assert not other.apply(text).changed

@@ -136,3 +136,12 @@ def test_an_agent_that_a_node_got_meanwhile_is_found(monkeypatch: pytest.MonkeyP
     now[0] = 61.0
     found = agents.info("ocf", "site", "nosuch")
     assert found is not None and found.recorded and agents.holders("ocf", "site", "nosuch") == ["far"]
+
+
+def test_a_local_connection_runs_no_command_on_any_host(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Host, "run", lambda *arguments: pytest.fail(f"ran {arguments}"))
+    monkeypatch.setattr("hashell.authoring.node_agents.all_hosts", lambda _: [Host("far", NodeSettings())])
+    connection = Connection(dict, is_local=True)
+    connection.opened = cast(Cluster, SimpleNamespace(live=True, settings=NodeSettings()))
+    agents = ClusterAgents(connection)
+    assert {agents.holders("ocf", "site", "x"), agents.has_file("/etc"), agents.has_network("192.0.2.1")} == {None}

@@ -13,6 +13,7 @@ from typing import cast
 
 import pytest
 
+from hashell.api import moves
 from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.hosts import Host
 from hashell.deploy import cluster_join, cluster_remove, lock, node, peer_cib, snapshot
@@ -32,7 +33,6 @@ from hashell.shell.commands.resource import relocation
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.status.resource_move import Move
 from hashell.status.simulation.impact import check_leaves_nothing
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
@@ -383,8 +383,12 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
         },
     ).items():
         monkeypatch.setattr(relocation, name, work)
+    live.connection, live.cluster = SimpleNamespace(approve_change=lambda: None), lambda: None
+    monkeypatch.setattr(moves, "Move", lambda *_: move)
+    monkeypatch.setattr(moves, "take_baseline", lambda _: None)
+    monkeypatch.setattr(moves, "wait_for_transition", stop)
     with pytest.raises(KeyboardInterrupt):
-        relocation._move_and_wait(cast(Session, live), "p", cast(Move, move))
+        moves.move_and_wait(cast(Session, live), moves.MoveRequest("p", "node2", ["node1"], False, "", False), 1)
     with pytest.raises(KeyboardInterrupt):
         relocation.restart(cast(Session, live), ["p"])
     assert done == ["left", "role"] and not ends

@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.authoring.desired.comparison import Key, compute_signature, identify, index_objects
 from hashell.authoring.desired.runtime_settings import (
+    DAEMON_PROPERTIES,
     OPERATOR_META,
     carry_over,
     find_matching_set,
@@ -34,7 +35,7 @@ from hashell.grammar.tree import (
     keyword_of,
 )
 from hashell.lightclass import replace
-from hashell.model.options.cluster import SET_BY_CLUSTER, newer_name
+from hashell.model.options.cluster import newer_name
 from hashell.model.values.scalars import is_true
 
 Element = etree._Element
@@ -141,7 +142,9 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
         values = sets.setdefault(identify(statement).name, {})
         for pair in statement.element.findall("nvpair"):
             name, value = pair.get("name", ""), pair.get("value", "")
-            if name in SET_BY_CLUSTER and config.query.options().get(name) is not None:
+            if name in DAEMON_PROPERTIES and (stored := config.query.options().get(name)) is not None:
+                if stored != value:
+                    config.note(f"{name} stays {stored}, because the cluster sets it")
                 detach(pair)
             elif values.setdefault(newer_name(name), value) != value:
                 raise statement_error(statement, f"{name} is set twice, to different values", "remove one of them")

@@ -14,7 +14,9 @@ from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTE
 Element = etree._Element
 
 OPERATOR_META = ("target-role", "is-managed", "maintenance")
-_RUNTIME_PROPERTIES = (*SET_BY_CLUSTER, "cluster-name", "maintenance-mode", "stop-all-resources")
+#: Each new DC overwrites these, taking the cluster's name from corosync.conf.
+DAEMON_PROPERTIES = (*SET_BY_CLUSTER, "cluster-name")
+_RUNTIME_PROPERTIES = (*DAEMON_PROPERTIES, "maintenance-mode", "stop-all-resources")
 
 
 def is_runtime_option(block: Element, name: str) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
@@ -30,17 +30,21 @@ if TYPE_CHECKING:
     from hashell.status.ring.lease import LeaseView
 
 
-def explain(
+def explain(cib: _Element, *words: str, form: str = "text", **state: Any) -> list[str]:
+    """Return the result of `build_explanation` as lines of text, json or xml."""
+    return render_explanation(build_explanation(cib, *words, **state), form)
+
+
+def build_explanation(
     cib: _Element,
     *words: str,
-    form: str = "text",
     now: DateTime | None = None,
     lease: LeaseView | None = None,
     fencing: Sequence[FencingEvent] = (),
     waits: Sequence[Wait] = (),
     excluded: Collection[str] = (),
-) -> list[str]:
-    """Explain the state of RESOURCE [NODE] or RESOURCE@NODE as lines of text, json or xml.
+) -> Explanation:
+    """Explain the state of RESOURCE [NODE] or RESOURCE@NODE.
 
     Failover behaviour is described only if `lease` is given. `fencing` is the fencing history, and `excluded` has the
     nodes that run but cannot join. Raises HashellError for an unknown resource or node, or an unusable CIB.
@@ -57,7 +61,7 @@ def explain(
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:
         explanation = replace(explanation, answers=(*explanation.answers, *takeover_answers(cib, name, lease)))
-    return render_explanation(mark_excluded_nodes(explanation, excluded), form)
+    return mark_excluded_nodes(explanation, excluded)
 
 
 def render_explanation(explanation: Explanation, form: str) -> list[str]:

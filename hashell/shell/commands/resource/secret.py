@@ -6,6 +6,7 @@ from collections.abc import Collection
 
 from lxml import etree
 
+from hashell.api.secrets import require_readable_value
 from hashell.client.diagnostics import failed
 from hashell.client.secrets.input import STDIN, read_value, validate_value
 from hashell.client.secrets.inventory import OK
@@ -14,7 +15,7 @@ from hashell.deploy.events import warn
 from hashell.deploy.secrets.changes import ClusterSecrets, choose_shared_value
 from hashell.deploy.secrets.parameter import Parameter
 from hashell.lightclass import dataclass, field
-from hashell.model.cib.secret_references import find_owner, is_portable, required_secrets
+from hashell.model.cib.secret_references import find_owner, required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import PLACEHOLDER
@@ -110,12 +111,7 @@ def _parse(words: Arguments) -> _Request:
 def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter, value: str) -> None:
     validate_value(value)
     cluster = session.cluster()
-    if not is_portable(value) and not all(session.run(cluster.is_ours(n)) for n in session.cib().member_names()):
-        raise failed(
-            "Pacemaker cannot read this value, and not every node is known to run hashell",
-            "use one line of 1 to 254 bytes without white space at its end",
-            reason="unsupported-on-pacemaker",
-        )
+    require_readable_value(session, value)
     exposed = parameter.plain_values(cib)
     before = secrets.store(parameter, value, cib)
     now = session.run(cluster.newest())

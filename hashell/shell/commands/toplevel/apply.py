@@ -11,13 +11,13 @@ from hashell.api.caller import Caller
 from hashell.api.convergence import check_disruption_names
 from hashell.api.errors import with_exit_code
 from hashell.api.plans import authorize
+from hashell.authoring.desired.runtime_settings import DAEMON_PROPERTIES
 from hashell.authoring.inputfiles import read_source
 from hashell.authoring.object_diff import changed_lines
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.progress import DEFAULT_SECONDS
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import SET_BY_CLUSTER
 from hashell.model.values.durations import milliseconds
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.session import Session
@@ -119,7 +119,7 @@ def _format_result(result: api.Result) -> Iterator[str]:
             for line in ([change.before] if change.kind == "secret" else lines or ["a masked value differs"])
         )
     for kept in result.kept:
-        if kept.name not in (*SET_BY_CLUSTER, "cluster-name"):
+        if kept.name not in DAEMON_PROPERTIES:
             yield f"kept: {kept.id}" + (f" {kept.name}={kept.value}" if kept.name else "")
     if result.extra:
         yield f"extra: {' '.join(result.extra)}"

@@ -1,0 +1,34 @@
+"""Requires write access for the additions that the CIB manager allows to every user.
+
+Under Pacemaker's ACL rules, anyone may create an element that has only an id. That includes the members of tags and
+resource sets, which constraints apply to, so a read-only user could otherwise move resources.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from lxml import etree
+
+from hashell.model.cib.acl import SUPERUSERS, Place, Step
+from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.permissions import AclChecker
+
+
+async def may_create_bare_elements(settings: NodeSettings, user: str, old: etree._Element, new: etree._Element) -> bool:
+    """Return whether the user may write every empty element with only an id that the CIB `new` adds."""
+    added = set(_find_bare_leaves(new)) - set(_find_bare_leaves(old))
+    if not added or user in SUPERUSERS:
+        return True
+    checker = AclChecker(settings, "hashell")
+    try:
+        return await checker.permit(user, list(added))
+    finally:
+        await checker.close()
+
+
+def _find_bare_leaves(cib: etree._Element) -> Iterator[Place]:
+    for element in cib.iterfind("configuration/*//*"):
+        if set(element.attrib) <= {"id"} and element.find("*") is None:
+            path = [element, *element.iterancestors()][-2::-1]
+            yield tuple(Step(each.tag, "id", each.get("id")) for each in path)

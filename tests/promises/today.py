@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import dataclasses
+import inspect
 import io
 import json
 import os
@@ -15,6 +17,7 @@ from unittest import mock
 from lxml import etree
 from prometheus_client import CollectorRegistry
 
+from hashell import api
 from hashell.cli import main
 from hashell.client.source import FileSource
 from hashell.exporter import health
@@ -46,6 +49,7 @@ _ASKED = {
     "simulate --why": ("simulate", "-x", "cib.xml", "--why", "db"),
     "simulate --survive": ("simulate", "-x", "cib.xml", "--survive", "1"),
     "cluster health": ("cluster", "health"),
+    "apply": ("apply", "--check", "--force", "new.crm"),
     "any other command": ("node", "show"),
     "a failure": ("resource", "stop", "nothing"),
 }
@@ -69,7 +73,25 @@ def commands() -> set[str]:
 def options() -> set[str]:
     parsers: tuple[argparse.ArgumentParser, ...] = (monitor(), simulate(), exporter(), hashelld())
     found = {f"{parser.prog} {name}" for parser in parsers for name in parser._option_string_actions}
+    found |= {f"hashell apply {name}" for option in root_level().command("apply").options for name in option.names}
     return found | {f"hashell {name}" for name in option_names()}
+
+
+def list_python_api() -> set[str]:
+    """Return the public names, constants, result fields, and parameters with their positions and defaults."""
+    found = {*api.__all__, *(f"{name} {value}" for name in ("ACTIONS", "DISRUPTIONS") for value in getattr(api, name))}
+    for name in api.__all__:
+        if dataclasses.is_dataclass(result := getattr(api, name)):
+            found |= {f"{name}.{field.name}: {field.type}" for field in dataclasses.fields(result)}
+    methods = (method for name, method in vars(api.Cluster).items() if not name.startswith("_"))
+    for function in (api.connect, api.messages_of, *methods):
+        signature = inspect.signature(function)
+        found.add(f"{function.__qualname__} -> {signature.return_annotation}")
+        for position, each in enumerate(signature.parameters.values()):
+            if each.name not in ("self", "source"):
+                place = "keyword" if each.kind is each.KEYWORD_ONLY else position
+                found.add(f"{function.__qualname__} {place} {each.replace(annotation=each.empty)}")
+    return found
 
 
 def metrics() -> set[str]:
@@ -117,6 +139,7 @@ TODAY: Mapping[str, Callable[[], set[str]]] = {
     "reasons": list_reasons,
     "commands": commands,
     "options": options,
+    "python-api": list_python_api,
     "metrics": metrics,
     "wire": wire,
     "json": json_answers,
@@ -132,6 +155,7 @@ def _cluster() -> Iterator[Path]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "cib.xml").write_text(pretty(cluster(db_failed=True, standby=3)))
+        (folder / "new.crm").write_text("primitive new ocf:pacemaker:Dummy params unknown=1\n")
         environ = {"PATH": os.environ["PATH"], "HOME": name, "CIB_file": str(folder / "cib.xml")}
         with mock.patch.dict(os.environ, environ, clear=True), contextlib.chdir(folder):
             yield folder

@@ -19,6 +19,7 @@ from hashell.server.tokens import Token, TokenStore, default_token_file
 from hashell.stack.interpreter import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")
+_SWITCH_SECONDS = 0.0005
 
 
 def main(argv: list[str]) -> int:
@@ -58,6 +59,8 @@ def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenSto
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
     logging.getLogger("hashell.server").setLevel(logging.INFO)
+    # The event loop waits this long for each busy worker after every system call, and role checks expire meanwhile.
+    sys.setswitchinterval(_SWITCH_SECONDS)
     asyncio.run(serve(options, source, store))
     return 0
 

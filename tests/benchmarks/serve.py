@@ -14,11 +14,13 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from tests.server.harness import CONFIGURATION, Server, served_cluster, wait_until
 
 RESOURCES, SUBSCRIBERS, CONNECTIONS, SECONDS = 300, 100, 16, 3.0
+PLANS = 8
 REQUIRED_RATIO = 0.5
 _PATHS = ("/health", "/resources/db/promoted")
 _BASELINE = "empty aiohttp handler"
@@ -81,6 +83,17 @@ async def _compare(server: Server, token: str, empty_port: int, runs: int) -> di
     return rates
 
 
+def _check_during_plans(server: Server, token: str) -> list[int]:
+    """Return the status codes of role checks while all workers compute plans."""
+    body, codes = {"action": "standby", "target": "node1"}, []
+    with ThreadPoolExecutor(PLANS) as pool:
+        plans = [pool.submit(server.request, "POST", "/v1/actions/plan", body, token) for _ in range(PLANS)]
+        while wait(plans, timeout=0.05).not_done:
+            codes.append(server.get(_PATHS[1]).status)
+    assert all(plan.result().status == 200 for plan in plans)
+    return codes
+
+
 def main(runs: int) -> int:
     """Print the table, and return 1 if a check is slower than required."""
     dummies = "".join(f"primitive r{n} ocf:pacemaker:Dummy op monitor interval=600s\n" for n in range(RESOURCES))
@@ -95,6 +108,7 @@ def main(runs: int) -> int:
             servers = [site.serve(node) for node in site.cluster.names]
             (server,) = wait_until(lambda: [s for s in servers if all(s.get(path).status == 200 for path in _PATHS)])
             rates = asyncio.run(_compare(server, site.admin_token, listener.getsockname()[1], runs))
+            codes = _check_during_plans(server, site.admin_token)
         finally:
             empty.kill()
             empty.wait()
@@ -103,4 +117,5 @@ def main(runs: int) -> int:
     print(f"{'':<26} {'median':>8} {'worst':>8} {'ratio':>6}")
     for name, median in medians.items():
         print(f"{name:<26} {median:8.0f} {min(rates[name]):8.0f} {median / medians[_BASELINE]:6.2f}")
+    print(f"role checks that passed during {PLANS} concurrent plans: {codes.count(200)} of {len(codes)}")
     return int(min(medians.values()) < REQUIRED_RATIO * medians[_BASELINE])

@@ -27,7 +27,7 @@ listen primary
     bind fd@{descriptor}
     option httpchk GET {check}
     http-response set-header Node %s
-    default-server check inter 200ms fall 1 rise 1
+    default-server check inter 500ms fall 1 rise 1
 """
 
 
@@ -40,7 +40,7 @@ class Balancer:
         self.reasons: dict[str, str] = {}
 
     def poll(self, node: str, url: str, stop: threading.Event) -> None:
-        while not stop.wait(0.03):
+        while not stop.wait(0.1):
             with contextlib.suppress(OSError, http.client.HTTPException):
                 # A claim is dated by its request, because a frozen server may send an earlier decision late.
                 sent, reply = time.monotonic(), Client(url).request("GET", CHECK, timeout=1)

@@ -33,7 +33,7 @@ def wait_until(probe: Callable[[], Any], seconds: float = _TIMEOUT) -> Any:
     deadline = time.monotonic() + seconds
     while not (result := probe()):
         assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.05)
+        time.sleep(0.1)
     return result
 
 

@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import signal
+from pathlib import Path
 
 import pytest
 
@@ -28,6 +29,11 @@ def frozen(pids):
         send(signal.SIGCONT)
 
 
+def is_cib_manager(pid):
+    with contextlib.suppress(OSError):
+        return Path(f"/proc/{pid}/comm").read_text().strip() == "hashelld-cib"
+
+
 def test_switchover_frozen_server_and_frozen_node(site, tmp_path):
     servers = {node: site.serve(node) for node in site.cluster.names}
 
@@ -40,6 +46,10 @@ def test_switchover_frozen_server_and_frozen_node(site, tmp_path):
 
     with run_balancer(tmp_path, {node: server.url for node, server in servers.items()}) as balancer:
         primaries = [balancer.wait_for_primary()]
+        # As in a partition that is not noticed yet, all local daemons respond, but no peer does.
+        others = [pid for n in servers.keys() - primaries for pid in marked_processes(site.cluster.plan.marker(n))]
+        with frozen(list(filter(is_cib_manager, others))):
+            wait_until(lambda: balancer.reasons[primaries[0]] == "stale", 10)
         switch_over()
 
         with frozen([servers[primaries[-1]].process.pid]):

@@ -4,13 +4,15 @@ Fencing is disabled, so nothing but the server keeps an isolated node from claim
 """
 
 import contextlib
+import functools
+import shutil
 import subprocess
 import sys
 
 import pytest
 
 from tests.lab.harness import peerlab
-from tests.lab.harness.fencing import isolate
+from tests.lab.harness.fencing import BRIDGE, NET, isolate, wire_the_machine
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.server.balancer import run_balancer
 from tests.server.harness import CONFIGURATION
@@ -36,10 +38,17 @@ CERTIFICATE = (
 )
 
 
-def install_server(host):
-    """Install the unit, a certificate and the aiohttp release of Debian 13, which is the oldest supported."""
+@functools.cache
+def download_aiohttp():
+    """Return a directory with the aiohttp release of Debian 13, which is the oldest supported."""
+    target = peerlab.HOME / "aiohttp"
     pip = [sys.executable, "-m", "pip", "install", "-qq", "--only-binary=:all:", "--python-version=3.13"]
-    subprocess.run([*pip, "--no-compile", "--target", host.place(peerlab.HOST_LIB), "aiohttp==3.11.16"], check=True)
+    subprocess.run([*pip, "--upgrade", "--no-compile", "--target", target, "aiohttp==3.11.16"], check=True)
+    return target
+
+
+def install_server(host):
+    shutil.copytree(download_aiohttp(), host.place(peerlab.HOST_LIB), dirs_exist_ok=True)
     host.write("/etc/serve.pem", subprocess.run(CERTIFICATE.split(), capture_output=True, text=True, check=True).stdout)
     unit = (peerlab.REPO / "hashell/server/hashell-serve.service").read_text()
     host.write("/etc/systemd/system/hashell-serve.service", unit)
@@ -50,17 +59,20 @@ def install_server(host):
 @contextlib.contextmanager
 def served_lab(stack, count, directory):
     peerlab.down()
+    wire_the_machine(f"{NET}.254")
+    route = subprocess.run(["ip", "route", "get", f"{NET}.1"], capture_output=True, text=True, check=True).stdout
+    assert f"dev {BRIDGE} " in route, f"requests would not reach this lab: {route}"
     hosts = {host.name: host for host in map(Host, range(1, count + 1))}
     for host in hosts.values():
         peerlab.make_ours_with_systemd(host, count)
         install_server(host)
     for host in hosts.values():
-        host.run("systemctl", "start", "hashell-serve", stack, timeout=180, check=True)
+        host.run("systemctl", "start", "--no-block", "hashell-serve", stack, timeout=180, check=True)
     first = hosts["node1"]
     wait_for("a DC", lambda: "node" in first.run("crmadmin", "-D").stdout)
     first.write("/root/site.crm", SETUP)
     first.run("hashell", "-F", "-w", "configure", "load", "update", "/root/site.crm", timeout=180, check=True)
-    urls = {name: f"http://10.78.0.{host.number}:9666" for name, host in hosts.items()}
+    urls = {name: f"http://{NET}.{host.number}:9666" for name, host in hosts.items()}
     try:
         with run_balancer(directory, urls) as balancer:
             yield hosts, balancer
@@ -94,8 +106,8 @@ def test_hung_daemons_and_an_isolated_primary(lab, stack, tmp_path):
         check_api(hosts[old])
         for other in hosts.values():
             if other.name != old:
-                hosts[old].run("ip", "route", "add", "blackhole", f"10.78.0.{other.number}", check=True)
-                other.run("ip", "route", "add", "blackhole", f"10.78.0.{hosts[old].number}", check=True)
+                hosts[old].run("ip", "route", "add", "blackhole", f"{NET}.{other.number}", check=True)
+                other.run("ip", "route", "add", "blackhole", f"{NET}.{hosts[old].number}", check=True)
         new = balancer.wait_for_primary(but=old)
         wait_for("the loss of quorum", lambda: balancer.reasons[old] == "no-quorum")
         assert balancer.list_claimants() == [old, new]

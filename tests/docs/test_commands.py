@@ -13,6 +13,7 @@ import pytest
 from hashell.grammar.parse.parser import CrmParser
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, Level
+from hashell.shell.programs import PROGRAMS
 from tests.docs.walkthroughs import Walkthrough
 from tests.readme.reader import PAGES as TYPED
 from tools.site.contents import REPO, manual_pages
@@ -51,7 +52,7 @@ def unknown(line: str) -> str:
             level = below
         else:
             found = level.command(word)
-            return "" if isinstance(found, Command) or word in ("exporter",) else word
+            return "" if isinstance(found, Command) or word in PROGRAMS else word
     return ""
 
 

@@ -97,6 +97,7 @@ def _check_during_plans(server: Server, token: str) -> list[int]:
 def main(runs: int) -> int:
     """Print the table, and return 1 if a check is slower than required."""
     dummies = "".join(f"primitive r{n} ocf:pacemaker:Dummy op monitor interval=600s\n" for n in range(RESOURCES))
+    dummies += "property load-threshold=10000%\n"
     with (
         tempfile.TemporaryDirectory() as directory,
         served_cluster(Path(directory), 2, CONFIGURATION + dummies) as site,

@@ -16,8 +16,11 @@ from hashell.api.proposal import TextRequest, propose
 from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
 from hashell.authoring.desired.edited_text import compute_revision, render_editable
 from hashell.authoring.workspace import Workspace
+from hashell.client.diagnostics import ChangeImpossible
 from hashell.client.source import FileSource, Source, find_source
+from hashell.lightclass import replace
 from hashell.model.cib import acl
+from hashell.model.diagnostics import HashellError
 
 #: Statements in the crm language, or several such texts by file name.
 Text = str | Mapping[str, str]
@@ -80,7 +83,9 @@ class Cluster:
 
     def status(self) -> Status:
         """Return the nodes, resources and problems."""
-        return convert_board(self._begin().board_with_membership())
+        board = self._begin().board_with_membership()
+        # The controller's waits bypass ACLs, and could name hidden resources.
+        return convert_board(replace(board, waits=()) if self._caller.connection.user else board)
 
     def health(self) -> Health:
         """Check whether a failover would work now. This can take many seconds."""
@@ -96,7 +101,16 @@ class Cluster:
         """Explain the state of a resource or node or, with `node`, why a resource does or does not run there."""
         from hashell.api.explanations import explain_state
 
-        explanation = explain_state(self._begin(), [name, node] if node else [name])
+        names = [name, node] if node else [name]
+        try:
+            explanation = explain_state(self._begin(), names)
+        except HashellError as error:
+            if isinstance(error.diagnostics[0], ChangeImpossible):
+                cib = self._caller.cib()  # report an unknown name with the same reason as the other methods
+                cib.resource(name)
+                if node:
+                    cib.node(node)
+            raise
         return convert_explanation(explanation, self._caller.take_messages())
 
     def events(self, *, timeout: float | None = None) -> Iterator[Event]:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from hashell.api.context import Context
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.source import LiveSource
 from hashell.client.waits import read_waits
 from hashell.status.board.acl_filter import is_partial
@@ -35,9 +38,11 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
 
         faults = find_latent_faults(context.connection, names[0].partition("@")[0])
         context.tell(*(Warned(message=fault.text) for fault in faults))
-    waits = context.run(read_waits(source)) if is_live else ()
+    # The controller's waits and the saved inputs bypass ACLs, and could name hidden resources.
+    sees_all = is_live and not context.connection.user
+    waits = context.run(read_waits(source)) if sees_all else ()
     if len(names) == 1 and is_node(cib, names[0]):
-        may_read_logs = is_live and not context.connection.is_local and not context.connection.user
+        may_read_logs = sees_all and not context.connection.is_local
         records = replay_of(source).records if may_read_logs else None
         explanation = explain_node(cib, names[0], context.board().fencing, records=records)
         return add_waits(mark_excluded_nodes(explanation, excluded), cib, waits)
@@ -45,7 +50,11 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         voters = context.run(voters_of(source))
         if names[0] in voters:
             return mark_excluded_nodes(explain_voter(names[0], here=voters[names[0]]), excluded)
-    fencing = context.run(ask_fencing_history(context.cluster())) if is_live else ()
+    fencing: Sequence[FencingEvent] = ()
+    if sees_all:
+        fencing = context.run(ask_fencing_history(context.cluster()))
+    elif is_live:
+        fencing = context.run(context.cluster().fencing_history())
     lease = context.run(expected_lease(source if is_live else None))
     return build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded)
 

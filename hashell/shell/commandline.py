@@ -58,7 +58,7 @@ the name of a level (configure, resource, node, cluster, ra) opens the shell at 
 To begin:   hashell cluster start --embedded 3     three nodes on this host, no root needed
             hashell status
             hashell configure load update examples/web-cluster.crm
-            hashell monitor                            also: exporter (metrics), simulate, demo
+            hashell monitor                            also: serve (HTTP), exporter, simulate, demo
 """
 
 

@@ -47,6 +47,17 @@ def test_unknown_names_are_errors(site: api.Cluster, action: str) -> None:
             site.plan_action(action, *arguments)
 
 
+def test_errors_have_a_reason_and_a_line(site: api.Cluster) -> None:
+    for method, arguments, expected in [
+        (site.why, ["absent"], ("no-such-resource", 0)),
+        (site.why, ["www", "absent"], ("no-such-node", 0)),
+        (site.plan, ["\nprimitive x"], ("syntax-error", 2)),
+    ]:
+        with pytest.raises(api.HashellError) as error:
+            method(*arguments)
+        assert [(each.reason, each.line) for each in api.messages_of(error.value)] == [expected]
+
+
 def test_a_read_only_caller_can_neither_change_nor_learn_secrets(site: api.Cluster) -> None:
     alias = "primitive x ocf:pacemaker:Dummy params @www-instance_attributes-passwd:op_sleep"
     with api.connect(read_only=True, local=True) as reader:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import signal
 import subprocess
 import sys
@@ -24,32 +23,26 @@ role limited read xpath:/cib deny ref:home write ref:www
 acl_target reader watch
 acl_target writer limited
 """
-#: Runs hashell, and kills it right after its Nth write to the cluster.
+#: Runs hashell, and kills it right after its first write to the cluster.
 KILLED = """
 import os, sys
 from hashell.cli import main
 from hashell.client.cluster import Cluster
 from hashell.client.secrets import update
 
-writes = iter(range(1, int(sys.argv[1])))
-
 def then_die(write):
-    return lambda *arguments: (write(*arguments), next(writes, 0) or os.kill(os.getpid(), 9))
+    return lambda *arguments: (write(*arguments), os.kill(os.getpid(), 9))
 
 Cluster._count_commit, update.write_copies = then_die(Cluster._count_commit), then_die(update.write_copies)
 update.map_hosts = lambda hosts, work: list(map(work, hosts))
-sys.exit(main(sys.argv[2:]))
+sys.exit(main(sys.argv[1:]))
 """
-
-
-def reset(live: api.Cluster) -> None:
-    live.apply(WEB, prune=True, allow=api.DISRUPTIONS, wait=DEADLINE)
 
 
 @pytest.fixture
 def live() -> Iterator[api.Cluster]:
     with api.connect() as connected:
-        reset(connected)
+        connected.apply(WEB, prune=True, allow=api.DISRUPTIONS, wait=DEADLINE)
         yield connected
 
 
@@ -119,20 +112,15 @@ def test_secrets_reach_all_nodes_and_are_compared(live: api.Cluster, cluster: Pa
     assert first.read_text().strip() == second.read_text().strip() == "opensesame"
 
 
-def test_a_run_killed_after_any_write_is_completed_by_the_next(live: api.Cluster, tmp_path: Path) -> None:
+def test_a_run_killed_after_any_write_is_continued_by_the_next(live: api.Cluster, tmp_path: Path) -> None:
     (tmp_path / "new.crm").write_text(WITHOUT_DISK.replace("hunter2", "lrm://"))
     words = ["apply", str(tmp_path / "new.crm"), "--prune", "--allow=stop,restart,move", f"--secrets={tmp_path}"]
-    for writes in itertools.count(1):
-        write_secret(tmp_path, f"value{writes}")
-        killed = subprocess.run([sys.executable, "-c", KILLED, str(writes), *words], capture_output=True)
-        assert killed.returncode == -signal.SIGKILL, killed.stderr
+    write_secret(tmp_path, "rotated")
+    for write in ("stop", "secret on node1", "secret on node2", "commit"):
+        killed = subprocess.run([sys.executable, "-c", KILLED, *words], capture_output=True)
+        assert killed.returncode == -signal.SIGKILL, (write, killed.stderr)
         assert run("verify").code == run("resource", "secret", "check").code == 0
-        was_complete = run(*words, "--check").code == 0
-        assert run(*words, "-w").code == run(*words, "--check").code == 0 and locate(live, "www")
-        if was_complete:
-            break
-        reset(live)
-    assert writes == 4, "the stop, the secret on two nodes, and the commit"
+    assert run(*words, "--check").code == run(*words, "-w").code == 0 and locate(live, "www")
 
 
 def test_a_failover_a_standby_and_a_stop_are_no_drift(live: api.Cluster) -> None:

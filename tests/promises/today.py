@@ -33,6 +33,7 @@ from hashell.shell.simulate import build_parser as simulate
 from hashell.stack.hashelld import build_parser as hashelld
 from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION
 from hashell.tui.main import build_parser as monitor
+from tests.server.promised import list_http_interface
 from tests.status.clusters import cluster
 from tests.tui.stage import RING
 from tools.pages.errorcodes import list_reasons
@@ -140,6 +141,7 @@ TODAY: Mapping[str, Callable[[], set[str]]] = {
     "commands": commands,
     "options": options,
     "python-api": list_python_api,
+    "http": list_http_interface,
     "metrics": metrics,
     "wire": wire,
     "json": json_answers,

@@ -6,11 +6,13 @@ STAMP := $(VENV)/.installed
 RUNS := $(VENV)/.runs
 SITE := $(VENV)/.site
 BUILDS := $(VENV)/.builds
+BROWSER_TOOLS := $(VENV)/.browser
+AXE := $(VENV)/axe/node_modules/axe-core/axe.min.js
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
 .PHONY: lock demo test test-slow test-all test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
-    soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model setup clean help
+    test-browser soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model setup clean help
 
 setup: $(STAMP)
 
@@ -19,14 +21,17 @@ help:
 	@echo 'make setup         create .venv with the development tools'
 	@echo 'make check test    lint, types and the fast tests'
 	@echo 'make test-all      also the UI, simulation and embedded cluster tests'
+	@echo 'make test-browser  the web console in Chromium (needs chromium and npm)'
 	@echo 'make lab-smoke     clusters in Linux namespaces, with real Pacemaker nodes (root, Debian)'
 	@echo 'make lab-vm        fencing and storage recipes on virtual machines (root, Debian)'
 
 # Several stamps: the demo needs only what runs hashell, and does not wait for the developers' tools.
 $(STAMP): EXTRA := dev
+$(RUNS): EXTRA := serve
 $(SITE): EXTRA := site
 $(BUILDS): EXTRA := build
-$(STAMP) $(RUNS) $(SITE) $(BUILDS): pyproject.toml constraints.txt
+$(BROWSER_TOOLS): EXTRA := browser
+$(STAMP) $(RUNS) $(SITE) $(BUILDS) $(BROWSER_TOOLS): pyproject.toml constraints.txt
 	@command -v $(PYTHON) >/dev/null || \
 	    { echo "there is no $(PYTHON) here; on Debian: apt-get install python3-venv" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.platform != "linux")' || \
@@ -72,6 +77,14 @@ test: TIER := --tier=fast
 test-slow: TIER := --tier=slow
 test test-slow test-all: setup
 	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) $(PYTEST_FLAGS)
+
+# The web console in Chromium. To keep screenshots: HASHELL_SCREENSHOTS=build/screenshots
+test-browser: setup $(BROWSER_TOOLS) $(AXE)
+	$(PYTEST) -q tests/browser $(PYTEST_FLAGS)
+
+$(AXE): | setup
+	@command -v npm >/dev/null || { echo "npm is needed to fetch axe-core; on Debian: apt-get install npm" >&2; exit 5; }
+	npm install --loglevel=error --no-audit --no-fund --ignore-scripts --prefix $(VENV)/axe axe-core@4.14.1
 
 # Expose rare races by stalling event loops and threads. For other tests: HASHELL_PARTS=tests/client
 stalls: setup

@@ -1,7 +1,7 @@
 """`hashell demo`: starts a three-node web cluster on this host, kills a node and shows the failover.
 
-Each step is printed, followed by a summary line. On a terminal the shell then opens on the cluster, and leaving it
-stops the cluster.
+Each step is printed, followed by a summary line. On a terminal the shell and the web console then open on the cluster,
+and leaving the shell stops it.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
 from typing import TypeVar
@@ -30,6 +31,7 @@ from hashell.authoring.examples import EXAMPLES
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
+from hashell.linuxcalls import exit_with_parent
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.ra import bundled
@@ -49,7 +51,10 @@ _LEAST_FREE = 10_000_000  #: bytes for the nodes' files and logs
 SHELL_BANNER = """
 The cluster is yours now. Try: status, monitor, help. It ends when you leave the shell: quit
 In another terminal: {elsewhere}
+{web_console}
 """
+_WEB_CONSOLE_SECONDS = 60
+_WEB_CONSOLE_DIR = "console"
 T = TypeVar("T")
 
 
@@ -88,10 +93,15 @@ class ScriptFailed(Diagnostic):
 class Demo:
     """One run of the demo on an embedded cluster."""
 
-    def __init__(self, base: Path, script: Path, site: tuple[str, int], console: Console) -> None:
+    def __init__(
+        self, base: Path, script: Path, site: tuple[str, int], console: Console, *, interactive: bool = False
+    ) -> None:
         self._base, self._script, self._site, self._console = base, script, site, console
         self._nodes = EmbeddedCluster(base, NODES)
         self._began = time.monotonic()
+        self._is_interactive = interactive
+        self._server: asyncio.subprocess.Process | None = None
+        self.web_console_hint = ""
 
     @property
     def _url(self) -> str:
@@ -108,8 +118,14 @@ class Demo:
         server = await self.wait("the web site", self.served_by, 60)
         self.say(f"{self._url} is served by {server}")
         await self.show_status()
+        if self._is_interactive:  # before the failover, so that the console's timeline shows it
+            with self.busy("starting the web console"):
+                survivor = next(name for name in reversed(self._nodes.names) if name != server)
+                self.web_console_hint = await self.start_web_console(survivor)
         other, seconds = await self.fail_over(server)
         await self.restart_node(server)
+        if not self._is_interactive:
+            self.say("to open the web console, run the demo on a terminal: it then prints a URL and a login token")
         return f"demo: web served by {server}, {server} killed, served by {other} after {seconds:.2f} s"
 
     async def start(self) -> None:
@@ -162,6 +178,30 @@ class Demo:
         output, _ = await process.communicate()
         return process.returncode, output.decode(errors="replace")
 
+    async def start_web_console(self, node: str) -> str:
+        """Run `hashell serve` for a node on a free loopback port. Return how to log in, or why it did not start."""
+        command = [*python_command("hashell.cli"), "serve"]
+        directory = self._base / _WEB_CONSOLE_DIR
+        options = ["--node", node, "--tokens", str(directory / "tokens.json")]
+        directory.mkdir(exist_ok=True)
+        with (directory / "serve.log").open("ab") as log:
+            spawn = partial(
+                asyncio.create_subprocess_exec,
+                env=self.environment(),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                preexec_fn=exit_with_parent,
+            )
+            token, _ = await (await spawn(*command, "token", "create", "demo", "--write", *options)).communicate()
+            self._server = await spawn(*command, "--port", "0", "--allow-changes", *options)
+        assert self._server.stdout is not None
+        with contextlib.suppress(TimeoutError):
+            if token and (line := await asyncio.wait_for(self._server.stdout.readline(), _WEB_CONSOLE_SECONDS)):
+                return f"Web console: {line.decode().split()[-1]}\nLogin token: {token.decode().strip()}"
+        reason = Path(log.name).read_text(errors="replace").strip().rpartition("\n")[2]
+        return f"The web console did not start. The last line of {log.name}:\n{reason}"
+
     async def fail_over(self, server: str) -> tuple[str, float]:
         """Kill the serving node. Return the node that takes over, and the downtime in seconds."""
         self.say(f"killing every process of {server} (SIGKILL)")
@@ -189,6 +229,10 @@ class Demo:
 
     async def stop(self) -> None:
         with self.busy("stopping the cluster"):
+            if self._server is not None:
+                with contextlib.suppress(ProcessLookupError):
+                    self._server.kill()
+                await self._server.wait()
             await self._nodes.stop()
 
     def runs(self) -> bool:
@@ -197,6 +241,7 @@ class Demo:
 
     def forget(self) -> None:
         """Delete the files of a finished demo, so that the next one starts clean."""
+        shutil.rmtree(self._base / _WEB_CONSOLE_DIR, ignore_errors=True)
         self._nodes.remove()
         (self._base / self._script.name).unlink(missing_ok=True)
         with contextlib.suppress(OSError):
@@ -372,7 +417,7 @@ async def _run(console: Console, interactive: bool) -> int:
     script = example("web-cluster.crm")
     site = site_of(script)
     check_machine(_folder(), site[0])
-    demo = Demo(_folder(), script, site, console)
+    demo = Demo(_folder(), script, site, console, interactive=interactive)
     if demo.runs():
         how = "stop it with: hashell demo --stop"
         raise HashellError(MissingPrerequisite(what="a demo is already running, or was left behind", how=how))
@@ -381,7 +426,7 @@ async def _run(console: Console, interactive: bool) -> int:
     try:
         console.print(await demo.run(), markup=False, highlight=False)
         if interactive:
-            yours = SHELL_BANNER.format(elsewhere=demo.status_command())
+            yours = SHELL_BANNER.format(elsewhere=demo.status_command(), web_console=demo.web_console_hint)
             console.print(yours, markup=False, highlight=False, soft_wrap=True)
             await run_in_foreground(python_command("hashell.cli"), demo.environment())
     finally:
@@ -439,7 +484,7 @@ HELP = """\
 usage: hashell demo [--stop]
 
 Starts three nodes on this machine, loads a web cluster, kills the serving node, and shows the failover.
-On a terminal it then opens the shell; leaving the shell stops the cluster.
+On a terminal it then opens the shell and the web console; leaving the shell stops the cluster.
 
   --stop      stop a cluster that an earlier demo left behind
   -h, --help  print this help"""

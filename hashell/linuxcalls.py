@@ -1,4 +1,4 @@
-"""Linux system calls that are missing from Python builds for older kernels, such as conda-forge's.
+"""Linux system calls that are missing from Python, or from its builds for older kernels, such as conda-forge's.
 
 If the running kernel lacks a call, it raises OSError, as in `os`.
 """
@@ -10,6 +10,7 @@ import signal
 
 # System call numbers, which are the same on all architectures.
 _PIDFD_SEND_SIGNAL, _PIDFD_OPEN = 424, 434
+_PR_SET_PDEATHSIG = 1
 
 
 def open_process(pid: int) -> int:
@@ -31,6 +32,11 @@ def open_memory(name: str) -> int:
         return os.memfd_create(name)
     close_on_exec = 1
     return _call("memfd_create", name.encode(), close_on_exec)
+
+
+def exit_with_parent() -> None:
+    """Have the kernel kill this process when the thread that started it ends. Raises OSError."""
+    _call("prctl", _PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0)
 
 
 def _call(function: str, *arguments: int | bytes | None) -> int:

@@ -18,8 +18,8 @@ from tests.tiers import pytest_addoption, pytest_ignore_collect
 
 __all__ = ["cib_file", "hashell", "pytest_addoption", "pytest_ignore_collect", "pytest_runtest_makereport"]
 
-#: These need root and take hours, so they run only when named on the command line.
-collect_ignore = ["lab", "vm"]
+#: These need Chromium, or root and hours, so they run only when named on the command line.
+collect_ignore = ["browser", "lab", "vm"]
 
 #: Folders whose tests take a second each.
 _SLOW = {"simulation", "tui"}

@@ -9,6 +9,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from hashell.server import limits
+from hashell.server.console.routes import add_routes
 from hashell.server.context import SERVICES, Services, authenticate
 from hashell.server.listener import cancel_deadline
 from hashell.server.openapi import build_document
@@ -37,6 +38,7 @@ def create_app(services: Services) -> web.Application:
         return json_response(document)
 
     app.router.add_get("/openapi.json", get_document)
+    add_routes(app)
     return app
 
 

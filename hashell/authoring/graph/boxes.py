@@ -25,6 +25,7 @@ class Line:
     subject: str
     is_rule: bool = False
     style: str = ""
+    note: Note | None = None
 
 
 @dataclass(eq=False)
@@ -104,7 +105,7 @@ def _add_constraint_lines(box: Box, name: str, said: dict[str, list[Note]], prom
         box.add(Line(f"{indent}▲ {PROMOTED}", name, style="mark"), port_of(name, True))
     for note in said.get(name, ()):
         style = "bad" if note.against else "ok"
-        box.add(Line(f"{indent}{_SIGNS.get(note.relation, '·')} {note.where}", note.id, True, style))
+        box.add(Line(f"{indent}{_SIGNS.get(note.relation, '·')} {note.where}", note.id, True, style, note))
 
 
 def _non_resource_box(configuration: Element, name: str, said: dict[str, list[Note]], promoted: set[str]) -> Box:

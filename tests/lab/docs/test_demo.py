@@ -25,6 +25,8 @@ def test_demo(tmp_path: Path) -> None:
         terminal.line("demo")
         terminal.expect("killed, served by", 300)
         terminal.expect("The cluster is yours now")
+        terminal.expect("Web console: http://127.0.0.1:")
+        terminal.expect("Login token: ")
         terminal.expect("# ")
         terminal.line("status")
         terminal.expect("Online: [ node1 node2 node3 ]")

@@ -1,0 +1,179 @@
+"""The console's overview document: a verdict, the problems, and each node and resource with its possible actions.
+
+A `tone` names a style of the pages: ok, busy, info, off, unknown, warn or bad.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from lxml import etree
+
+from hashell.lightclass import replace
+from hashell.model.events import Event
+from hashell.model.remedies import commands_in
+from hashell.model.values.ids import base_name
+from hashell.status.board.notices import format_problem_count, merge_by_urgency, notices_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
+from hashell.status.board.snapshot import Snapshot
+from hashell.status.board.views import Board, NodeView, ResourceView
+from hashell.status.live.events import add_start_times, problem_identity
+
+_NODE_TONES = {"online": "ok", "pending": "busy", "offline": "bad", "UNCLEAN": "bad", "unknown": "unknown"}
+_REPLICATED = ("clone", "promotable", "bundle")
+
+
+def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: bool = False) -> dict[str, Any]:
+    """Return the overview of a snapshot. The events supply the times at which its problems began.
+
+    `restricted` means that ACLs have filtered the snapshot, so that what is missing from it proves nothing.
+    """
+    board = snapshot.board
+    if restricted and snapshot.cib is not None and snapshot.cib.find("status//lrm_rsc_op") is None:
+        board = replace(board, partial=True)
+    problems = add_start_times(problems_of(board), events)
+    notices = add_start_times(notices_of(board), events)
+    if board.partial or (restricted and not problems):
+        verdict, tone = "Health unknown" if board.partial else "No problems that your ACLs show", "unknown"
+    else:
+        verdict = format_problem_count(len(problems), len(notices)).capitalize()
+        tone = next(map(_rate_problem, [*problems, *notices]), "ok")
+    return {
+        "name": board.cluster_name,
+        "version": _identify_configuration(snapshot),
+        "restricted": restricted,
+        "verdict": verdict,
+        "tone": tone,
+        "problem_count": len(problems),
+        "facts": {} if board.partial else _collect_facts(board),
+        "problems": [_describe_problem(problem) for problem in merge_by_urgency(problems, notices)],
+        "nodes": [_describe_node(node, board) for node in board.nodes],
+        "resources": list(_describe_resources(board)),
+    }
+
+
+def _identify_configuration(snapshot: Snapshot) -> str:
+    """Return a value that changes with the configuration, even if ACLs hide the CIB's version."""
+    sections = snapshot.cib.findall("configuration") if snapshot.cib is not None else []
+    checksum = zlib.crc32(b"".join(etree.tostring(section) for section in sections))
+    return ".".join(map(str, (*snapshot.board.version[:2], checksum)))
+
+
+def _collect_facts(board: Board) -> dict[str, str]:
+    running, total = board.served()
+    facts = {
+        "Nodes online": f"{sum(node.healthy for node in board.nodes)} of {len(board.nodes)}",
+        "Running": f"{running} of {total}",
+    }
+    others = {"Unmonitored": board.unwatched(), "Unknown": board.unknown() + board.probed()}
+    facts |= {label: str(count) for label, count in others.items() if count}
+    return facts | {"Quorum": "Yes" if board.have_quorum else "No", "DC": board.dc or "None"}
+
+
+def _rate_problem(problem: Problem) -> str:
+    return "bad" if problem.grave else "info" if problem.notice else "warn"
+
+
+def _describe_problem(problem: Problem) -> dict[str, Any]:
+    """Describe a problem. If its advice refers to `why NAME` for the cause, `explain` is that name."""
+    advice = problem.text.removeprefix(problem.what).lstrip(":;,. ")
+    commands = [command.split() for command in commands_in(advice) if not problem.notice]
+    return {
+        "key": "/".join(problem_identity(problem)),
+        "tone": _rate_problem(problem),
+        "text": problem.what,
+        "advice": advice,
+        "explain": next((words[1] for words in commands if len(words) == 2 and words[0] == "why"), ""),
+        "kind": problem.kind,
+        "subject": problem.subject,
+        "since": problem.since,
+        "last": problem.last,
+        "action": parse_remedy(problem.remedy),
+    }
+
+
+def parse_remedy(command: str) -> dict[str, str] | None:
+    """Return the console action that does exactly what a shell command does, or None if there is none."""
+    words = command.split()
+    if any(word.startswith("-") or "=" in word for word in words):
+        return None
+    match words:
+        case ["resource", "cleanup" | "clear" as action, target, node]:
+            return {"action": action, "target": target, "node": node}
+        case ["resource", "cleanup" | "clear" | "start" as action, target] | ["node", "online" as action, target]:
+            return {"action": action, "target": target, "node": ""}
+    return None
+
+
+def _describe_node(node: NodeView, board: Board) -> dict[str, Any]:
+    if board.partial and node.state in ("offline", "UNCLEAN"):  # a node with hidden status looks absent
+        node = replace(node, state="unknown")
+    flags = {
+        "DC": node.dc,
+        node.kind: node.kind != "member",
+        "standby": node.standby,
+        "maintenance": node.maintenance,
+        "unhealthy": bool(node.ill),
+    }
+    return {
+        "id": node.name,
+        "target": node.name,
+        "state": node.state.capitalize(),
+        "tone": "warn" if node.healthy and node.ill else _NODE_TONES.get(node.state, "warn"),
+        "flags": [flag for flag, is_set in flags.items() if is_set and flag != node.state],
+        "running": node.running,
+        "available": node.healthy,
+        "actions": ["online" if node.standby else "standby"],
+    }
+
+
+def _describe_resources(board: Board) -> Iterator[dict[str, Any]]:
+    """Yield the resources in tree order. Actions on an instance apply to its `target`, the clone or bundle."""
+    constrained = {constraint.resource for constraint in board.held}
+    path: list[ResourceView] = []
+    for view in board.resources:
+        if board.partial and not view.nodes:  # it may be running, with its history hidden
+            view = replace(view, unseen=True)
+        path[view.depth :] = [view]
+        yield {
+            "key": view.key,
+            "id": view.id,
+            "ancestors": [ancestor.key for ancestor in path[:-1]],
+            "target": path[0].id if path[0].kind in _REPLICATED else base_name(view.id),
+            "type": view.agent if view.kind == "primitive" else view.kind,
+            "state": "Failed" if view.failed and view.kind == "primitive" and not view.lost else view.state,
+            "tone": _rate_resource(view),
+            "flags": [flag.lower() if flag.isupper() else flag for flag in view.flags()],
+            "nodes": sorted(view.nodes),
+            "occupied": board.primaries(view.id) if view.kind == "promotable" else view.nodes,
+            "actions": _list_actions(view, is_constrained=view.id in constrained),
+        }
+
+
+def _rate_resource(view: ResourceView) -> str:
+    if view.problem:
+        return "bad"
+    if view.veiled or view.unseen:
+        return "unknown"
+    if view.coming or view.role.endswith("ing"):  # Starting, Promoting and so on
+        return "busy"
+    if not view.serves:
+        return "off"
+    return "warn" if view.unwatched or view.orphan or view.demoted or view.rests or not view.managed else "ok"
+
+
+def _list_actions(view: ResourceView, *, is_constrained: bool) -> list[str]:
+    if view.veiled or view.orphan:
+        return ["cleanup"] if view.orphan else []
+    is_disabled = view.target_role.lower() == "stopped"
+    offered = {
+        "cleanup": True,
+        "clear": is_constrained,
+        "move": bool(view.nodes) and view.kind != "clone",
+        "start": is_disabled or bool(view.rests) or not (view.nodes or view.problem),
+        "stop": not is_disabled,
+    }
+    return [action for action, is_offered in offered.items() if is_offered]

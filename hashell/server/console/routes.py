@@ -1,0 +1,66 @@
+"""HTTP routes of the console: its public static files, and its documents, which need a login."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from aiohttp import web
+
+from hashell.server.console.graph import build_graph
+from hashell.server.console.overview import build_overview
+from hashell.server.console.timeline import build_timeline
+from hashell.server.context import current_view, run_blocking
+from hashell.server.views import View
+
+_STATIC = Path(__file__).with_name("static")
+# Not taken from the host's MIME database: browsers refuse a module with the wrong type.
+_CONTENT_TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
+_CACHED_VIEWS = 4
+
+
+def add_routes(app: web.Application) -> None:
+    """Serve the console at `/`."""
+    for file in sorted(_STATIC.iterdir()):
+        if content_type := _CONTENT_TYPES.get(file.suffix):
+            path = "/" if file.name == "index.html" else f"/console/static/{file.name}"
+            app.router.add_get(path, partial(_send, file.read_bytes(), content_type))
+    app.router.add_get("/v1/console/overview", _Document(_build_overview).handle)
+    app.router.add_get("/v1/console/graph", _Document(lambda view: build_graph(view.snapshot.cib)).handle)
+    app.router.add_get("/v1/console/timeline", _Document(lambda view: build_timeline(view.events)).handle)
+
+
+def _build_overview(view: View) -> object:
+    return build_overview(view.snapshot, view.events, restricted=view.restricted)
+
+
+class _Document:
+    """A JSON document that is built once per view, however many browsers poll it."""
+
+    def __init__(self, build: Callable[[View], object]) -> None:
+        self._build = build
+        self._recent: list[tuple[View, bytes]] = []
+
+    async def handle(self, request: web.Request) -> web.Response:
+        view = await current_view(request)
+        # Users with different ACLs never share a view.
+        body = next((body for known, body in self._recent if known is view), None)
+        if body is None:
+            body = await run_blocking(request, lambda: json.dumps(self._build(view)).encode())
+            self._recent = [(view, body), *self._recent][:_CACHED_VIEWS]
+        return await _send(body, "application/json", request)
+
+
+async def _send(body: bytes, content_type: str, request: web.Request) -> web.Response:
+    """Return `body`, or status 304 if the client already has it."""
+    etag = hashlib.sha256(body).hexdigest()[:32]
+    if any(known.value == etag for known in request.if_none_match or ()):
+        response = web.Response(status=304)
+    else:
+        response = web.Response(body=body, content_type=content_type, charset="utf-8")
+        response.enable_compression()
+    response.etag = etag
+    return response

@@ -1,0 +1,37 @@
+// The scheduler's reasons for the state of a resource or node.
+
+import { h } from "./dom.js";
+import { Query } from "./feed.js";
+import { muted } from "./widgets.js";
+
+// Each request runs the scheduler on a node that may be busy with a failover.
+const PAUSE_MS = 4000;
+
+export function queryExplanation(client, name, onChange) {
+  return new Query(() => client.call("GET", `why/${encodeURIComponent(name)}`), onChange, PAUSE_MS);
+}
+
+/** Return the first answer and its chain of decisive causes on one line. */
+export function summarize({ answers: [answer] }) {
+  const parts = answer ? [answer.text] : [];
+  // An incident is itself the cause: what follows it are consequences.
+  const first = answer?.question === "incident" ? null : answer?.causes[0];
+  for (let cause = first; cause; cause = cause.because[0]) parts.push(cause.text);
+  return parts.join(": ");
+}
+
+export function answerSection({ text, output, causes }) {
+  return h("div", {},
+    h("h3", {}, text),
+    output.length > 0 && h("pre", { class: "output" }, output.join("\n")),
+    causeList(causes));
+}
+
+function causeList(causes) {
+  return causes.length > 0 && h("ul", { class: "causes" }, causes.map((cause) =>
+    h("li", {},
+      cause.text,
+      cause.id && h("span", { class: "muted" }, ` (${cause.id})`),
+      cause.remedy && muted("In the shell: ", h("code", {}, cause.remedy)),
+      causeList(cause.because))));
+}

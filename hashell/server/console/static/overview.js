@@ -1,0 +1,100 @@
+// The overview page: the verdict, the problems with their causes, the nodes and the resources.
+
+import { actionButton } from "./actions.js";
+import { byId, h, render } from "./dom.js";
+import { queryExplanation, summarize } from "./explanation.js";
+import { formatCount, formatTime, matches } from "./text.js";
+import { Folds, badge, muted, placeholder, stateBadge, symbol, withCommands } from "./widgets.js";
+
+const SHOWN_PROBLEMS = 4;
+const SHOWN_NODES = 8;
+const SEVERITIES = { bad: "Error", warn: "Warning", info: "Notice" };
+
+export class OverviewPage {
+  #folds = new Folds(() => this.draw());
+  #explanations = new Map();
+
+  constructor(app) {
+    this.app = app;
+    byId("resource-filter").oninput = byId("only-problems").onchange = () => this.draw();
+  }
+
+  /** Load the causes of the first problems only, because each takes a run of the scheduler. */
+  refresh() {
+    const { overview } = this.app.feed;
+    const names = overview.problems.slice(0, SHOWN_PROBLEMS).map(({ explain }) => explain).filter(Boolean);
+    const find = (name) => this.#explanations.get(name) ?? queryExplanation(this.app.client, name, () => this.draw());
+    this.#explanations = new Map(names.map((name) => [name, find(name)]));
+    for (const query of this.#explanations.values()) query.refresh(overview);
+  }
+
+  draw() {
+    const { overview } = this.app.feed;
+    render(byId("summary"), this.#summary(overview));
+    const [problems, moreProblems] = this.#folds.apply("problems", overview.problems, SHOWN_PROBLEMS);
+    render(byId("problems"), problems.length > 0 && h("div", { class: "card" },
+      h("ul", { class: "rows" }, problems.map((problem) => this.#problem(problem))), moreProblems));
+    const [nodes, moreNodes] = this.#folds.apply("nodes", overview.nodes, SHOWN_NODES);
+    render(byId("nodes"), h("ul", { class: "rows" }, nodes.map((node) => this.#node(node))), moreNodes);
+    render(byId("resources"), this.#table(overview.resources));
+  }
+
+  #summary({ verdict, tone, facts }) {
+    const shownTone = this.app.isStale ? "unknown" : tone;
+    return h("div", { class: `card summary ${shownTone}` },
+      h("h1", { "aria-live": "polite" },
+        symbol(shownTone), this.app.isStale ? `Last known state: ${verdict.toLowerCase()}` : verdict),
+      h("dl", {}, Object.entries(facts).map(([label, value]) =>
+        h("div", {}, h("dt", { class: "muted" }, label), h("dd", {}, value)))));
+  }
+
+  #problem({ key, tone, text, advice, explain, kind, subject, since, last, action }) {
+    const { details } = this.app;
+    const why = this.#explanations.get(explain);
+    const times = [since && `since ${formatTime(since)}`, last && `last at ${formatTime(last)}`].filter(Boolean);
+    return h("li", { key, class: "problem" },
+      symbol(tone, SEVERITIES[tone]),
+      h("div", { class: "text" },
+        h("strong", {}, text), " ", h("span", { class: "muted" }, times.join(", ")),
+        why?.data && !why.error && h("p", {}, summarize(why.data)),
+        muted(withCommands(advice))),
+      h("div", { class: "buttons" },
+        details.find(kind, subject) && h("button", { onclick: () => details.open(kind, subject) }, "Details"),
+        action && actionButton(this.app, action)));
+  }
+
+  #node({ id, state, tone, flags, running }) {
+    return h("li", { key: id, class: "selectable" },
+      symbol(tone),
+      h("div", { class: "text" },
+        this.app.details.link("node", id), muted([formatCount(running, "resource"), ...flags].join(" · "))),
+      badge(tone, state));
+  }
+
+  #table(resources) {
+    const shown = filterResources(resources, byId("resource-filter").value, byId("only-problems").checked);
+    if (!shown.length) return placeholder(resources.length ? "No resource matches." : "No resources to show.");
+    const heading = (text, extra = "") => h("th", { scope: "col", class: `muted ${extra}` }, text);
+    return h("table", { "aria-labelledby": "resources-title" },
+      h("thead", {}, h("tr", {}, heading("Name"), heading("State"), heading("Node"), heading("Type", "wide"))),
+      h("tbody", {}, shown.map((resource) => this.#resource(resource))));
+  }
+
+  #resource(resource) {
+    const { key, id, tone, ancestors, nodes, type } = resource;
+    return h("tr", { key, class: `selectable ${tone}` },
+      h("th", { scope: "row", class: ancestors.length > 0 && "member", style: `--depth: ${ancestors.length}` },
+        this.app.details.link("resource", id)),
+      h("td", {}, stateBadge(resource)),
+      h("td", {}, nodes.join(", ") || "–"),
+      h("td", { class: "muted wide" }, type));
+  }
+}
+
+/** Return the matching resources together with their groups and clones. */
+function filterResources(resources, query, onlyProblems) {
+  const found = resources.filter(({ id, ancestors, type, state, flags, nodes, tone }) =>
+    (!onlyProblems || tone === "bad") && matches(query, [id, type, state, ...ancestors, ...flags, ...nodes]));
+  const keys = new Set(found.flatMap(({ key, ancestors }) => [key, ...ancestors]));
+  return resources.filter(({ key }) => keys.has(key));
+}

@@ -1,0 +1,177 @@
+// The dialog that shows the plan of a change and applies exactly that plan.
+
+import { byId, h, render } from "./dom.js";
+import { formatCount } from "./text.js";
+import { Folds, badge, callout, dialogFrame, muted, withCommands } from "./widgets.js";
+
+const SHOWN_STEPS = 10;
+const PLAN_CHANGED = "Nothing was applied, because the cluster has changed. Review the new plan.";
+const OUTCOME_UNKNOWN = "The change may or may not have been applied. Check the cluster before you try again.";
+
+export class PlanDialog {
+  #dialog = byId("plan");
+  #change = null;
+  #state = {};
+  #folds = null;
+
+  constructor(app) {
+    this.app = app;
+  }
+
+  /**
+   * Plan a change and ask for confirmation.
+   *
+   * `change` has a `title`, the `path` and `body` of its requests, and `onApplied()`. It may have an `effect` text,
+   * `destinations` to choose from, `extraFields(plan)` for the apply request, and `onLocate(line)` for diagnostics.
+   */
+  open(change) {
+    this.#folds = new Folds(() => this.draw());
+    render(this.#dialog);
+    this.#requestPlan(change);
+    this.#dialog.showModal();
+  }
+
+  draw() {
+    if (this.#dialog.open) this.#show(this.#state);
+  }
+
+  async #requestPlan(change) {
+    this.#change = change;
+    if (change.destinations?.length === 0) return this.#show({ warning: "No other node is online." });
+    this.#show({ progress: "Calculating the plan…" });
+    const state = await this.app.client.call("POST", `${change.path}/plan`, change.body)
+      .then((plan) => ({ plan }), (error) => ({ error }));
+    // A late answer must not be shown as the plan of another change.
+    if (change === this.#change) this.#show(state);
+  }
+
+  async #apply(change, plan) {
+    const isShown = () => change === this.#change && this.#dialog.open;
+    this.#show({ plan, progress: "Applying…" });
+    try {
+      const body = { ...change.body, ...change.extraFields?.(plan), expect: plan.id };
+      const result = await this.app.client.call("POST", `${change.path}/apply`, body);
+      if (isShown()) this.#dialog.close();
+      change.onApplied();
+      this.app.notify(`${change.title}: ${result.changed ? "accepted by the cluster" : "nothing had to change"}.`);
+    } catch (error) {
+      const warning = error.status === 0 || error.status >= 500 ? OUTCOME_UNKNOWN : "";
+      if (!isShown()) this.app.notify(`${change.title}: ${error.message}. ${warning}`);
+      else this.#show(error.plan ? { plan: error.plan, warning: PLAN_CHANGED } : { error, warning });
+    }
+    this.app.feed.refresh();
+  }
+
+  #show(state) {
+    this.#state = state;
+    const { plan, error, warning, progress } = state;
+    const { title, effect, destinations } = this.#change;
+    const isRestricted = this.app.feed.overview.restricted;
+    const diagnostic = (message) => this.#diagnostic(message);
+    const content = [
+      callout("warn", this.app.feed.warning),
+      effect && h("p", {}, effect),
+      destinations?.length > 0 && this.#destinationField(),
+      h("div", { class: "stack", "aria-live": "polite" },
+        callout("warn", warning),
+        error && listMessages(error).map(diagnostic),
+        plan ? [impact(plan, isRestricted), plan.diagnostics.map(diagnostic)] : progress && muted(progress)),
+      plan && [this.#steps(plan.steps), changeList(plan.changes)],
+    ];
+    render(this.#dialog, dialogFrame(this.#dialog, title, content, this.#buttons()));
+  }
+
+  #buttons() {
+    const change = this.#change;
+    const { plan, progress } = this.#state;
+    const isApplying = plan && progress;
+    const confirm = {
+      class: plan?.disruptions.length ? "danger" : "primary",
+      disabled: !plan || Boolean(progress) || this.app.isStale,
+      // The second half of a double click on the button that opened this dialog is no confirmation.
+      onclick: (event) => event.detail < 2 && this.#apply(change, plan),
+    };
+    const label = change.title + (change.destinations?.length ? ` to ${change.body.node}` : "");
+    return [
+      h("button", { disabled: Boolean(isApplying), onclick: () => this.#dialog.close() }, "Cancel"),
+      h("button", confirm, isApplying ? progress : label),
+    ];
+  }
+
+  #destinationField() {
+    const change = this.#change;
+    const onchange = ({ target }) => this.#requestPlan({ ...change, body: { ...change.body, node: target.value } });
+    const disabled = Boolean(this.#state.plan && this.#state.progress);
+    return h("label", { class: "field" }, "Destination",
+      h("select", { onchange, disabled }, change.destinations.map((node) => h("option", { value: node }, node))));
+  }
+
+  #diagnostic({ severity, text, remedy, line }) {
+    const { onLocate } = this.#change;
+    const onclick = () => {
+      this.#dialog.close();
+      onLocate(line);
+    };
+    return h("div", { class: `callout ${{ error: "bad", warning: "warn" }[severity] ?? "info"}` },
+      h("p", {}, withCommands(text)),
+      remedy && h("p", {}, withCommands(remedy)),
+      onLocate && line > 0 && h("button", { class: "link", onclick }, `Go to line ${line}`));
+  }
+
+  #steps(steps) {
+    const [shown, more] = this.#folds.apply("steps", steps, SHOWN_STEPS);
+    return steps.length > 0 && h("section", {},
+      h("h3", {}, "What the cluster will do"),
+      h("div", { class: "card" }, h("ul", { class: "rows steps" }, shown.map(stepRow)), more));
+  }
+}
+
+function listMessages({ diagnostics, message, remedy }) {
+  return diagnostics?.length ? diagnostics : [{ severity: "error", text: message, remedy }];
+}
+
+/** Describe in one line how a plan affects running services. */
+function impact({ changed, steps }, isRestricted) {
+  if (!changed && !steps.length) return callout("info", "No change is expected.");
+  const verbs = { fence: "fences", stop: "stops", demote: "demotes", restart: "restarts", move: "moves" };
+  const effects = Object.entries(verbs).flatMap(([kind, verb]) => {
+    const count = steps.filter((step) => step.disruption === kind && !step.blocked).length;
+    return count ? `${verb} ${formatCount(count, kind === "fence" ? "node" : "resource")}` : [];
+  });
+  const blocked = steps.filter((step) => step.blocked).length;
+  if (blocked) effects.push(`leaves ${formatCount(blocked, "step")} blocked`);
+  if (effects.length) return callout("warn", `This ${new Intl.ListFormat("en").format(effects)}.`);
+  if (isRestricted) return callout("warn", "Resources that your ACLs hide may be affected.");
+  if (steps.length) return callout("ok", "No running service is interrupted.");
+  return callout("info", "No resource starts, stops or moves because of this.");
+}
+
+function stepRow({ action, disruption, blocked, text }) {
+  const tone = blocked ? "off" : ["stop", "fence"].includes(disruption) ? "bad" : disruption ? "warn" : "ok";
+  const rest = !blocked && text.toLowerCase().startsWith(`${action} `) ? text.slice(action.length) : text;
+  // The scheduler gives this reason even for a stop that the user requested.
+  const detail = rest.replace(" due to node availability", "").replace("->", "→");
+  return h("li", {}, badge(tone, blocked ? "blocked" : action), h("span", { class: "text" }, detail));
+}
+
+function changeList(changes) {
+  return changes.length > 0 && h("section", {},
+    h("h3", {}, "Changes"), h("pre", { class: "card diff" }, changes.map(diffLines)));
+}
+
+/** Describe a change as removed and added lines, between the lines that both versions begin and end with. */
+function diffLines({ id, kind, action, before, after }) {
+  if (before === after) return h("span", {}, `~ ${action} ${kind} ${id}`);
+  const [removed, added] = [before, after].map((text) => text.split("\n").filter(Boolean));
+  const [head, tail] = [[], []];
+  while (removed.length && removed[0] === added[0]) {
+    head.push(removed.shift());
+    added.shift();
+  }
+  while (removed.length && removed.at(-1) === added.at(-1)) {
+    tail.unshift(removed.pop());
+    added.pop();
+  }
+  const mark = (tag, sign, lines) => lines.map((line) => h(tag, {}, `${sign} ${line}`));
+  return [mark("span", " ", head), mark("del", "−", removed), mark("ins", "+", added), mark("span", " ", tail)];
+}

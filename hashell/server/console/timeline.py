@@ -1,0 +1,57 @@
+"""The console's timeline document: events grouped into episodes, such as a node loss and the recovery from it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import groupby
+from typing import Any
+
+from hashell.model.events import Event, EventId
+
+#: A longer pause between two events ends an episode.
+QUIET_SECONDS = 60
+# A node that goes down this soon after other trouble, such as a failed stop, belongs to the same episode.
+_CONSEQUENCE_SECONDS = 2
+_ABOUT_NODES = ("node", "fencing")
+
+
+def build_timeline(events: Sequence[Event]) -> dict[str, Any]:
+    """Group chronological events into episodes, newest first."""
+    episodes: list[list[Event]] = []
+    for _, group in groupby(events, key=lambda event: event.when):
+        simultaneous = list(group)
+        if not episodes or any(_begins_episode(event, episodes[-1]) for event in simultaneous):
+            episodes.append([])
+        episodes[-1] += simultaneous
+    return {"episodes": [_describe_episode(episode) for episode in reversed(episodes)]}
+
+
+def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
+    """Return whether an event follows a pause, is the first sign of trouble, or is a new and unrelated node loss.
+
+    The offsets within an episode then show the time to recovery.
+    """
+    if event.when - episode[-1].when > QUIET_SECONDS:
+        return True
+    if not event.bad:
+        return False
+    trouble = next((earlier for earlier in reversed(episode) if earlier.bad), None)
+    if trouble is None:
+        return True
+    if event.kind not in _ABOUT_NODES or event.when - trouble.when <= _CONSEQUENCE_SECONDS:
+        return False
+    history = [earlier for earlier in episode if earlier.kind in _ABOUT_NODES and earlier.subject == event.subject]
+    return not history or (history[-1].kind == "node" and not history[-1].bad)
+
+
+def _describe_episode(events: Sequence[Event]) -> dict[str, Any]:
+    return {
+        "title": min(events, key=_rank_as_title).text,
+        "bad": any(event.bad for event in events),
+        "events": [{"time": event.when, "text": event.text, "bad": event.bad} for event in events],
+    }
+
+
+def _rank_as_title(event: Event) -> tuple[bool, ...]:
+    """Return a sort key that prefers a likely cause, such as a lost node, to its effects, such as a missing DC."""
+    return not event.bad, event.kind not in ("node", "failure"), event.id is EventId.CONFIGURATION_CHANGED

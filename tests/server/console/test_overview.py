@@ -1,0 +1,73 @@
+"""The console's overview document."""
+
+import pytest
+
+from hashell.server.console.overview import build_overview, parse_remedy
+from hashell.status.board.snapshot import snapshot_of
+from tests.status.board.test_inactive_resources import dead, with_meta, without
+from tests.status.clusters import cluster
+
+
+def describe(cib):
+    return build_overview(snapshot_of(cib, when=1_700_000_100), ())
+
+
+def find(cib, name):
+    overview = describe(cib)
+    return next(entry for entry in [*overview["nodes"], *overview["resources"]] if entry["id"] == name)
+
+
+def test_a_failure_comes_first_with_its_reason():
+    overview = describe(cluster(db_failed=True))
+    first = overview["problems"][0]
+    assert (overview["tone"], first["subject"]) == ("bad", "db")
+    assert "the database is gone" in first["text"]
+
+
+@pytest.mark.parametrize(
+    ("cib", "state", "tone"),
+    [
+        (cluster(), "Started", "ok"),
+        (cluster(db_failed=True), "Failed", "bad"),
+        (dead(cluster(), "node2"), "Lost", "bad"),
+        (without(cluster(), "db"), "Stopped", "bad"),
+        (with_meta(without(cluster(), "db"), "db", "target-role", "Stopped"), "Stopped", "off"),
+        (with_meta(cluster(), "db", "maintenance", "true"), "was Started", "warn"),
+    ],
+)
+def test_only_a_running_monitored_resource_is_green(cib, state, tone):
+    entry = find(cib, "db")
+    assert (entry["state"], entry["tone"]) == (state, tone)
+
+
+def test_actions_fit_the_state():
+    disabled = with_meta(without(cluster(), "ip", "www"), "web", "target-role", "Stopped")
+    assert find(disabled, "web")["actions"] == ["cleanup", "start"]
+    assert find(cluster(), "db")["actions"] == ["cleanup", "clear", "move", "stop"]
+    assert find(cluster(standby=3), "node3")["actions"] == ["online"]
+
+
+def test_an_instance_stands_for_its_clone_whose_promoted_role_can_move():
+    assert find(cluster(), "disk")["target"] == "disk-clone"
+    assert find(cluster(), "disk-clone")["occupied"] == ["node1"]
+
+
+def test_a_filtered_cib_has_no_verdict_but_still_a_version():
+    cib = cluster()
+    cib.attrib.clear()
+    overview = describe(cib)
+    assert (overview["tone"], overview["facts"]) == ("unknown", {})
+    assert describe(with_meta(cib, "db", "priority", "1"))["version"] != overview["version"]
+
+
+def test_a_hidden_status_is_not_reported_as_an_outage():
+    cib = cluster()
+    cib.remove(cib.find("status"))
+    overview = build_overview(snapshot_of(cib), (), restricted=True)
+    assert {entry["tone"] for entry in [overview, *overview["nodes"], *overview["resources"]]} == {"unknown"}
+
+
+def test_a_remedy_becomes_a_button_only_if_the_button_does_the_same():
+    assert parse_remedy("resource cleanup db node2") == {"action": "cleanup", "target": "db", "node": "node2"}
+    for command in ("", "resource start a b", "resource cleanup --all", "node fence node1"):
+        assert parse_remedy(command) is None

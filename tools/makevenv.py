@@ -47,7 +47,8 @@ def main(directory: Path, extra: str = "") -> str:
     if not os.access(directory, os.W_OK):
         return f"{directory.absolute()} belongs to another user; delete it and try again"
     # The tests need pip in the environment. The demo imports too little to gain from compiling everything.
-    wanted = [*_EDITABLE, f".[{extra}]" if extra else ".", "--no-compile" if extra in ("", "serve") else "pip"]
+    checkout = [*_EDITABLE, f".[{extra}]" if extra else "."]
+    wanted = ["--no-compile", *checkout] if extra in ("", "serve") else [*checkout, "pip"]
     progress = Progress(f"setting up {directory}")
     try:
         progress.set_step("waiting for other setups")

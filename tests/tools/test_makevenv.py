@@ -69,14 +69,14 @@ def test_the_demo_does_not_wait_for_the_tools_of_developers(tree: Path) -> None:
     done = make(tree, "demo")
     assert done.returncode == 0 and done.stdout == "setting up .venv, which may take some minutes\nthe demo: demo\n"
     assert make(tree, "demo").stdout == "the demo: demo\n"
-    assert installed(tree) == ["."]
+    assert installed(tree) == [".[serve]"]
     make(tree, "setup")
     make(tree, "setup")
     make(tree, "demo")
-    assert installed(tree) == [".", ".[dev] pip"], "what has the tools has all that the demo needs"
+    assert installed(tree) == [".[serve]", ".[dev] pip"], "what has the tools has all that the demo needs"
     os.utime(tree / "pyproject.toml", (2**31, 2**31))
     make(tree, "demo")
-    assert installed(tree) == [".", ".[dev] pip", ".[dev] pip"], "and keeps them when something else is needed"
+    assert installed(tree) == [".[serve]", ".[dev] pip", ".[dev] pip"], "and keeps them when something else is needed"
 
 
 def test_a_failure_says_what_pip_said_and_is_tried_again(tree: Path) -> None:

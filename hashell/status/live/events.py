@@ -81,7 +81,8 @@ def _cluster(old: Board, new: Board, when: float) -> Iterator[Event]:
         yield EventId.MAINTENANCE_STARTED.create("maintenance mode on", when=when)
     if old.maintenance and not new.maintenance:
         yield EventId.MAINTENANCE_ENDED.create("maintenance mode off", when=when)
-    if old.version[:2] != new.version[:2]:
+    # Only the epoch counts, because the cluster raises admin_epoch by itself after a node leaves.
+    if old.version[1] != new.version[1]:
         version = ".".join(map(str, new.version))
         yield EventId.CONFIGURATION_CHANGED.create(
             f"configuration changed to version {version}", when=when, version=version

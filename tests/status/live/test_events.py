@@ -36,6 +36,14 @@ def test_events_between_two_looks() -> None:
     assert not [event for event in events_between(broken, again, NOW) if "→" in event.text]
 
 
+def test_new_term_is_not_a_configuration_change() -> None:
+    old = replace(snapshot_of(cluster(), when=NOW).board, version=(0, 7, 3))
+    assert events_between(old, replace(old, version=(1, 7, 0)), NOW) == []
+    assert [event.id for event in events_between(old, replace(old, version=(1, 8, 0)), NOW)] == [
+        "configuration.changed"
+    ]
+
+
 def test_of_a_clone_only_the_instance_is_told_whose_node_has_changed() -> None:
     def look(**roles: str) -> Board:
         return build_board(root_of(**roles), now=NOW)

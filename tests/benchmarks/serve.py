@@ -23,6 +23,7 @@ RESOURCES, SUBSCRIBERS, CONNECTIONS, SECONDS = 300, 100, 16, 3.0
 PLANS = 8
 REQUIRED_RATIO = 0.5
 _PATHS = ("/health", "/resources/db/promoted")
+_UNTHROTTLED = "property load-threshold=10000% node-action-limit=16\nop_defaults timeout=120s\n"
 _BASELINE = "empty aiohttp handler"
 _EMPTY_SERVER = """
 import socket, sys
@@ -96,18 +97,19 @@ def _check_during_plans(server: Server, token: str) -> list[int]:
 
 def main(runs: int) -> int:
     """Print the table, and return 1 if a check is slower than required."""
-    dummies = "".join(f"primitive r{n} ocf:pacemaker:Dummy op monitor interval=600s\n" for n in range(RESOURCES))
-    dummies += "property load-threshold=10000%\n"
+    dummies = "".join(f"primitive r{n} ocf:pacemaker:Dummy\n" for n in range(RESOURCES))
     with (
         tempfile.TemporaryDirectory() as directory,
-        served_cluster(Path(directory), 2, CONFIGURATION + dummies) as site,
+        served_cluster(Path(directory), 1, CONFIGURATION + _UNTHROTTLED) as site,
         socket.create_server(("127.0.0.1", 0)) as listener,
     ):
+        site.load(dummies, wait=False)
         descriptor = listener.fileno()
         empty = subprocess.Popen([sys.executable, "-c", _EMPTY_SERVER, str(descriptor)], pass_fds=[descriptor])
         try:
-            servers = [site.serve(node) for node in site.cluster.names]
-            (server,) = wait_until(lambda: [s for s in servers if all(s.get(path).status == 200 for path in _PATHS)])
+            server = site.serve()
+            paths = [*(f"/resources/r{n}/active" for n in reversed(range(RESOURCES))), *_PATHS]
+            wait_until(lambda: all(server.get(path).status == 200 for path in paths), 900)
             rates = asyncio.run(_compare(server, site.admin_token, listener.getsockname()[1], runs))
             codes = _check_during_plans(server, site.admin_token)
         finally:

@@ -130,11 +130,11 @@ class Site:
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    def load(self, configuration: str) -> None:
-        """Add statements to the configuration, and wait for the cluster to settle."""
+    def load(self, configuration: str, wait: bool = True) -> None:
+        """Add statements to the configuration, and by default wait for the cluster to settle."""
         path = self.directory / "site.crm"
         path.write_text(configuration)
-        self.shell("-F", "-w", "configure", "load", "update", str(path))
+        self.shell("-F", *(["-w"] if wait else []), "configure", "load", "update", str(path))
 
     def kill_node(self, name: str) -> None:
         asyncio.run(self.cluster.kill_node(name))

@@ -19,11 +19,12 @@ from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.dc import DcJoin
-from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
+from hashell.stack.crmd.membership.peers import OURS, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
+from hashell.stack.wire.access.verdicts import SHUTDOWN
 
 _QUORUM_SETTLES = 5.0
 _NO_VOTE_STATES = frozenset({State.STA, State.REC, State.STO, State.TER})
@@ -162,12 +163,18 @@ class Membership:
     def _process_gone(self, peer: Peer, *, alone: bool = True) -> None:
         """Purge a peer's transient attributes, if needed, after its controller or its node left.
 
-        They are kept if only the controller crashed: the node's attribute manager would not write them again, and
-        promoted instances would move without them. `alone` is false if the node left the membership, however briefly.
+        The node's attribute manager owns them, so they outlive a crashed controller: nothing would write them again,
+        and promoted instances would move without them. Only the shutdown request belongs to the controller. `alone` is
+        false if the node left the membership, however briefly.
         """
-        vanished = alone and peer.vanished and peer.expected != "down"
-        if not vanished and (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
+        if not (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
+            return
+        if not (alone and peer.vanished):
             self.states.purge_attributes(peer)
+        elif peer.expected == "down":
+            # Pacemaker's daemons may all have stopped while Corosync keeps the node a member.
+            may_have_crashed = peer.make == OURS and not self.te.expects_down(peer)
+            self.states.purge_attributes(peer, only=SHUTDOWN if may_have_crashed else "")
 
     def _dc_leaves_attributes(self) -> bool:
         """Return whether the DC relies on the attribute manager to purge the attributes of lost nodes.

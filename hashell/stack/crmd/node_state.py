@@ -73,13 +73,15 @@ class NodeStates:
         else:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
-    def purge_attributes(self, peer: Peer) -> None:
-        """Delete the transient attributes of a departed node (section 3.5).
+    def purge_attributes(self, peer: Peer, *, only: str = "") -> None:
+        """Delete the transient attributes of a departed node, or `only` the one of that name (section 3.5).
 
         If the loss is noticed only after a process pause and the node is back, they are kept, because no daemon would
         write them again.
         """
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
+        if only:
+            path += f"/*/nvpair[@name={xpath_literal(only)}]"
         late = bool(self.ctx.held)
 
         def purge() -> None:

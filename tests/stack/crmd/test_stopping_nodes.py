@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.model.operation import Operation
 from hashell.stack.crmd.compat import inherited_resources
+from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import AskCib
@@ -237,3 +238,27 @@ def test_without_pending_records_nothing_inherited_is_monitored(monkeypatch: pyt
     assert state.inherited and state.going == ({*state.inherited} if recorded == "false" else set())
     world.run_until(lambda: not host.alive, 120)
     assert host.exit_code == 0 and not world.machines[1].active
+
+
+@pytest.mark.parametrize("node", [1, 3], ids=["member", "dc"])
+def test_a_controller_crash_ends_the_shutdown_request_and_keeps_other_attributes(node: int) -> None:
+    world = world_of()
+    names = f"//node_state[@id={node}]//nvpair/@name"
+    world.hosts[node]._attributes(AttrdUpdate(world.name(node), (("pingd", "1"),)))
+    world.hosts[node].do(lambda core: core.shutdown(world.now))
+    world.run(0.1)
+    assert world.cib.xpath(names) == ["pingd", "shutdown"]
+    world.crash(node, machine=False)
+    world.run(0.1)
+    assert world.cib.xpath(names) == ["pingd"]
+    world._views()
+    world.run(0.1)
+    assert world.cib.xpath(names) == []
+
+
+def test_a_joined_node_that_a_former_dc_records_as_lost_is_not_fenced() -> None:
+    world = world_of()
+    world.configure("status", '<node_state id="1" in_ccm="0" crmd="0" join="down"/>')
+    world.hosts[3].do(lambda core: core.timer("recheck", world.now))
+    world.run(5)
+    assert world.settled() and not fenced(world)

@@ -13,6 +13,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.scheduler.orphan_failures import find_orphan_failures
 from hashell.stack.wire.access.verdicts import SHUTDOWN
 
@@ -65,15 +66,22 @@ def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
 
 
 def apply_membership(ctx: Context, cib: etree._Element) -> None:
-    """Mark the nodes that a DC without quorum has lost as lost, whatever the CIB says.
+    """Mark the nodes that the DC has lost as lost, whatever the CIB says.
 
-    The CIB manager may merge with the majority before the controller learns of it. The scheduler would then stop the
-    majority's resources for lack of quorum.
+    The CIB manager may merge with another partition before the controller learns of it. The scheduler would then plan
+    actions for nodes that have not joined, such as stopping the majority's resources for lack of quorum.
     """
-    for state in () if ctx.have_quorum else filter(is_member, cib.iterfind("status/node_state")):
+    for state in filter(is_member, cib.iterfind("status/node_state")):
         peer = ctx.peers.by_id(state.get("id", ""))
         if peer is not None and not peer.member:
             state.attrib.update({"in_ccm": "0", "crmd": "0"})
+
+
+def find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:
+    """Return the joined nodes that the CIB does not show as members, for example after a former DC's late write."""
+    recorded = {state.get("id") for state in filter(is_member, cib.iterfind("status/node_state"))}
+    joined = (peer for peer in ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED)
+    return [peer for peer in joined if str(peer.node_id) not in recorded]
 
 
 def record_takeovers(ctx: Context, taken_over: list[tuple[str, str]]) -> None:

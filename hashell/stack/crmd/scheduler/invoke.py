@@ -17,10 +17,11 @@ from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
-from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.scheduler.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler.input import (
     STATUS_PASSES,
+    find_unrecorded_members,
     hide_recovered_failures,
     nodes_with_maintenance,
     record_takeovers,
@@ -153,6 +154,11 @@ class Scheduling:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})")
             self._postpone(Delay(WaitReason.CIB, _RETRY))
             return
+        if unrecorded := find_unrecorded_members(self.ctx, root):
+            self.te.backoff.failed(self.ctx.now)  # the CIB may reject their states again
+            for peer in unrecorded:
+                self._rejoin(peer, "to restore its state in the CIB")
+            return
         if delay := self._wait_for_merge(root):
             self._postpone(delay)
             return
@@ -230,9 +236,13 @@ class Scheduling:
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
         for peer in self.ctx.peers.active():
             if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:
-                self.ctx.log("notice", f"rejoining {peer.name} to learn which resources its failover plan has started")
-                peer.phase = JoinPhase.NONE
-                self.ctx.raise_input("NODE_JOIN")
+                self._rejoin(peer, "to learn which resources its failover plan has started")
+
+    def _rejoin(self, peer: Peer, purpose: str) -> None:
+        """Make a joined node report its state again."""
+        self.ctx.log("notice", f"rejoining {peer.name} {purpose}")
+        peer.phase = JoinPhase.NONE
+        self.ctx.raise_input("NODE_JOIN")
 
     def retry(self) -> None:
         """Invoke the scheduler again after a delay has ended."""

@@ -262,3 +262,17 @@ def test_a_joined_node_that_a_former_dc_records_as_lost_is_not_fenced() -> None:
     world.hosts[3].do(lambda core: core.timer("recheck", world.now))
     world.run(5)
     assert world.settled() and not fenced(world)
+
+
+@pytest.mark.parametrize("marked", [True, False], ids=["current-dc", "older-dc"])
+def test_a_restarted_controller_refuses_a_stop_planned_for_its_predecessor(marked: bool) -> None:
+    world = world_of()
+    world.hosts[1].do(lambda core: core.shutdown(world.now))
+    world.run(0.1)
+    stop = next(message for _, to, message in world.trace if to == "n1" and message.xpath("//*[@operation='stop']"))
+    if not marked:
+        del stop.attrib["target-mark"]
+    world.crash(1, machine=False)
+    world.start(1)
+    world.hosts[1].do(lambda core: core.peer_message("n3", stop, world.now))
+    assert bool(world.hosts[1].operations) != marked

@@ -40,6 +40,7 @@ from hashell.stack.crmd.effects import (
 )
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.peers import TARGET_MARK
 from hashell.stack.effects import FetchMetadata, SendAlert
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
@@ -86,7 +87,9 @@ class NodeExecutor:
             return
         asker = Requester(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
         op = parse_operation_request(request, target)
-        if task == "lrm_delete" or op.action in ("delete", "lrm_delete"):
+        if message.get(TARGET_MARK, self.ctx.mark) != self.ctx.mark:
+            self._refuse(op, asker, "it was planned before the controller restarted")
+        elif task == "lrm_delete" or op.action in ("delete", "lrm_delete"):
             self._delete(request, op, asker)
         elif task == "lrm_fail":
             self._fail(target, op, asker)

@@ -20,7 +20,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
+from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
 from hashell.stack.effects import SetTimer
 from hashell.stack.wire.pacemaker.envelope import payload
@@ -273,7 +273,7 @@ class DcJoin:
             return
         if (known := self._unmarked.pop(str(peer.node_id), None)) is not None:
             carry_over(known, state)
-        peer.was_down = False
+        peer.was_down, peer.joined_mark = False, message.get(MARK, "")
         if message.get(PUTS_OFF) == "1":
             self.ctx.log("info", f"node {peer.name} deferred its join: it is stopping resources whose lease expired")
             set_phase(peer, JoinPhase.NONE)

@@ -18,6 +18,8 @@ from hashell.model.release import HASHELL_MARKER
 MAKE, OURS, THEIRS = "make", HASHELL_MARKER, "pacemaker"
 # Message attribute that distinguishes a process from its predecessor, whose PID it may reuse after a reboot.
 MARK = "mark"
+# Attribute of a transition action: the `MARK` of the controller process that it was planned for.
+TARGET_MARK = "target-mark"
 # The messages that carry `MARK`.
 MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
 # Messages that always originate from the controller itself, never from a client.
@@ -50,6 +52,7 @@ class Peer:
     when_online: int = 0
     came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
     mark: str = ""  # the identifier that this process sent
+    joined_mark: str = ""  # the identifier of the process whose history this controller last accepted as DC
     vanished: float = 0.0  # when its controller left while the node stayed a member, or 0
     fell: bool = False  # a quorate partition continued without it, and its controller has not returned
     expected: str = ""

@@ -130,6 +130,7 @@ class Connection:
         self._began = 0.0
         self._monitors: dict[int, _Monitor] = {}
         self._may_move = False  #: another cluster node is about to connect
+        self.displaced = False  #: another client connected to the node since the last start, outside a migration
         self.leaves = False  # the remote node requested shutdown
         self._pause = 0.0  # seconds until the next port check; 0 until a check has failed
         self._former = False  # uses the node's previous address until the resources there have stopped
@@ -182,7 +183,7 @@ class Connection:
                 self._home.dropped(self)
             self._address, self._port = self._wanted = _read_address(op, self.name)
             self.is_guest = CONTAINER in op.parameters
-            self.leaves, self._pause = False, 0.0
+            self.leaves, self.displaced, self._pause = False, False, 0.0
             self._choose_address(op)
         elif op.action == "monitor" and self.phase is Phase.UP:
             self._monitors[asked.token] = monitor = _Monitor(asked, self.ctx.now)
@@ -373,6 +374,7 @@ class Connection:
         if self.phase is not Phase.UP:
             return
         if not self._may_move:
+            self.displaced = True
             self.break_off("another client has connected to it")
             return
         self.phase = Phase.MOVED

@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.operation.history import was_active
+from hashell.model.operation.history import has_failed, was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.text.xml_format import xpath_literal
@@ -266,7 +266,8 @@ class RemoteNodeManager:
     def restore_histories(self, then: Callable[[], None]) -> None:
         """Rewrite the remote nodes' history entries that the CIB lost in a join, then call `then`.
 
-        Disconnected nodes are skipped, because they are probed again on reconnection.
+        Disconnected nodes are skipped, because they are probed again on reconnection. Superseded connections are
+        forgotten.
         """
 
         def held() -> list[RemoteExecutor]:
@@ -274,6 +275,7 @@ class RemoteNodeManager:
 
         def compare(rc: int, known: etree._Element | None) -> None:
             states = {state.get("id"): state for state in known} if known is not None else {}
+            self._forget_superseded_connections(states)
             missing = (executor.missing_in(states.get(executor.node_id)) for executor in (() if rc else held()))
             status = etree.Element("status")
             status.extend(state for state in missing if state is not None)
@@ -282,10 +284,33 @@ class RemoteNodeManager:
             else:
                 then()
 
-        if held():
+        if held() or self._list_broken_connections():
             self.ctx.cib("cib_query", "status", None, 0, compare)
         else:
             then()
+
+    def _list_broken_connections(self) -> list[str]:
+        """Return the connections that were established here and then lost, and that may still cause fencing."""
+        found = []
+        for connection in self.connections.values():
+            resource = self._own.state.resources.get(connection.name)
+            if connection.phase is not Phase.DOWN or resource is None or resource.failed is None:
+                continue
+            if resource.failed.action in ("monitor", "asyncmon") and (resource.active or connection.displaced):
+                found.append(connection.name)
+        return found
+
+    def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
+        """Drop the history of broken connections that run on another member, according to the node `states` by id.
+
+        The scheduler would attribute the failure to the current connection, and fence a healthy remote node.
+        """
+        others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
+        for name in self._list_broken_connections():
+            histories = (each for state in others if state is not None for each in state.iter("lrm_resource"))
+            if any(each.get("id") == name and was_active(each) and not has_failed(each) for each in histories):
+                self.ctx.log("notice", f"discarding the failure of connection {name}: another node has reconnected")
+                self._own.state.forget(name)
 
     def _delete(self, name: str, what: str) -> None:
         path = f"//node_state[@uname={xpath_literal(name)}]/{what}"

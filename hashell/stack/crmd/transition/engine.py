@@ -19,7 +19,7 @@ from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.membership.peers import Peer
+from hashell.stack.crmd.membership.peers import TARGET_MARK, Peer
 from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
@@ -292,7 +292,9 @@ class TransitionEngine:
 
     def _invocation(self, task: str, system: str, action: Action, request: etree._Element) -> etree._Element:
         origin = "execute_rsc_action" if system == "lrmd" else "execute_cluster_action"
-        return self.ctx.request(task, "tengine", system, to=action.runs_on, payload=request, origin=origin)
+        peer = self.ctx.peers.get(action.runs_on)
+        extra = {TARGET_MARK: peer.joined_mark} if peer and peer.joined_mark and system == "lrmd" else None
+        return self.ctx.request(task, "tengine", system, to=action.runs_on, payload=request, origin=origin, extra=extra)
 
     def _delete_history(self, action: Action) -> None:
         resource = action.resource

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from tests.simulation.perfect import PerfectWorld
-from tests.stack.crmd.remote.remotecluster import CONNECTION, cluster, records, state
+from tests.stack.crmd.remote.remotecluster import CONNECTION, WITHOUT_MONITOR, cluster, records, state
 
 _STAYS = '<meta_attributes id="r1-a"><nvpair id="r1-n" name="requires" value="nothing"/></meta_attributes>'
 _ROLE = (
@@ -109,3 +109,24 @@ def test_a_start_that_the_dc_has_given_up_is_not_pending_again() -> None:
     before, done = records(world, "r1", "d"), list(remote.operations)
     join_anew(world)
     assert (records(world, "r1", "d"), remote.operations) == (before, done)
+
+
+@pytest.mark.parametrize("connection", [CONNECTION, WITHOUT_MONITOR], ids=["monitored", "unmonitored"])
+def test_a_returning_host_does_not_report_the_failure_of_a_superseded_connection(connection: str) -> None:
+    world, remote = cluster(connection=connection)
+    world.fence_time = 1000.0
+    former = world.freeze(1)
+    world.run_until(lambda: len(remote.links) == 2, 30)
+    world.run(1)
+    world.thaw(former)
+    former.do(lambda core: core.remote_taken_over("r1", world.now))
+    world.run(10)
+    assert not any("r1" in host.fencing for host in world.hosts.values())
+    assert world.settled() and len(remote.links) == 1 and "d_stop_0" not in remote.operations
+
+
+def test_the_failure_of_the_current_connection_survives_a_join() -> None:
+    world, remote = cluster()
+    world.crash(3)
+    world.remotes.daemon_dies(remote)
+    world.run_until(lambda: "r1" in world.hosts[2].fencing, 30)

@@ -89,7 +89,9 @@ def test_node_pending_timeout_ends_a_blocked_promotion(world: PerfectWorld) -> N
     assert world.hosts[2].fencing[0] == "n3"
 
 
-def test_a_promotion_stays_blocked_while_the_pending_node_cannot_be_fenced(world: PerfectWorld) -> None:
+@pytest.mark.parametrize("requires", ["fencing", "quorum"])
+def test_a_promotion_stays_blocked_while_the_pending_node_cannot_be_fenced(world: PerfectWorld, requires: str) -> None:
+    world.configure("resources", f'<meta_attributes id="m">{pairs("m", requires=requires)}</meta_attributes>')
     world.hosts[2]._scheduler = lambda cib, number: decide(cib, number, world.now)
     world.fence = lambda _by, _target, _action, done: world.at(5.0, lambda: done(False))
     set_options(world, node_pending_timeout="30s", stonith_max_attempts="2")

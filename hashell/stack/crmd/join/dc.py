@@ -15,9 +15,9 @@ from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.cib.version import COUNTERS, counter
 from hashell.model.lease_policy.nodes import is_member
 from hashell.model.operation.history import was_active
-from hashell.model.operation.unfinished import carry_over
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
+from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase

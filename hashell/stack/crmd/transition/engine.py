@@ -24,7 +24,6 @@ from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.interlocks import Interlocks
-from hashell.stack.crmd.transition.promotions import probe_first
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
@@ -83,7 +82,7 @@ class TransitionEngine:
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
         relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
-        probe_first(graph)
+        self.holds.order_promotions(graph)
         graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)

@@ -14,7 +14,13 @@ from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.inherited_operations import InheritedOperations
 from hashell.stack.crmd.transition.premature_stops import find_failed_resources, find_premature_stops
-from hashell.stack.crmd.transition.promotions import PendingNode, find_pending_nodes, unsafe_promotions
+from hashell.stack.crmd.transition.promotions import (
+    PendingNode,
+    fence_first,
+    find_pending_nodes,
+    probe_first,
+    unsafe_promotions,
+)
 
 
 class Hold(NamedTuple):
@@ -43,6 +49,11 @@ class Interlocks:
         self.inherited.read(cib)
         self._pending_nodes = find_pending_nodes(cib)
         self._failed = find_failed_resources(cib) if self._pending_nodes or self.inherited.found else set()
+
+    def order_promotions(self, graph: Transition) -> None:
+        """Order promotions after the probes and fencing that rule out another promoted instance."""
+        fence_first(graph, self._pending_nodes)
+        probe_first(graph)
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return each action to hold back with the event it waits for, and record the causes in `current`.

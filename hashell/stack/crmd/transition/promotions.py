@@ -16,7 +16,7 @@ from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
 
 @dataclass(frozen=True)
@@ -65,10 +65,31 @@ def probe_first(graph: Transition) -> None:
     for synapse in promotions:
         promotion = synapse.actions[0]
         wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
-        later = find_reachable([promotion.id], followers) if wanted else set()
-        for number in (number for number in wanted if number not in later and number not in synapse.inputs):
-            synapse.inputs += (number,)
-            followers.setdefault(number, []).append(promotion.id)
+        _add_inputs(synapse, wanted, followers)
+
+
+def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
+    """Order each promotion after the fencing of the pending nodes that may have the role.
+
+    The scheduler does so only for resources with `requires=fencing`.
+    """
+    fencings = {action.node: action.id for action in graph.actions.values() if action.removes_node} if waiting else {}
+    if not fencings:
+        return
+    followers = graph.followers()
+    for synapse in (s for s in graph.synapses if any(map(_promotes, s.actions))):
+        resource = base_name(synapse.actions[0].resource_id)
+        wanted = [fencings[node.name] for node in waiting if node.name in fencings and resource not in node.harmless]
+        _add_inputs(synapse, wanted, followers)
+
+
+def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
+    """Order a synapse after the `wanted` actions, except those that would form a cycle, and update `followers`."""
+    own = synapse.actions[0].id
+    later = find_reachable([own], followers) if wanted else set()
+    for number in (number for number in wanted if number not in later and number not in synapse.inputs):
+        synapse.inputs += (number,)
+        followers.setdefault(number, []).append(own)
 
 
 def _promotes(action: Action) -> bool:

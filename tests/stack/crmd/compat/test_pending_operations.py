@@ -9,8 +9,9 @@ from hashell.model.agent_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import PENDING, Operation, OperationResult
 from hashell.model.operation.history import AgentTraits, node_history, record
-from hashell.model.operation.unfinished import AT_JOIN, TASKS, carry_over, find_unfinished_operations
+from hashell.model.operation.unfinished import AT_JOIN, TASKS, find_unfinished_operations
 from hashell.ra.agent import AgentId
+from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.executor.history import Resource
 
 AGENT = AgentId("ocf", "pacemaker", "Stateful")

@@ -1,0 +1,81 @@
+"""Deriving the in-flight operations of a joining Pacemaker node from its previous state in the CIB. Pure.
+
+hashell nodes mark these operations themselves (`model/operation/unfinished.py`).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from hashell.model.agent_codes import ExecStatus
+from hashell.model.cib.document import shallow_copy
+from hashell.model.operation.history import MIGRATIONS, was_active
+from hashell.model.operation.unfinished import AT_JOIN, IN_PROGRESS, TASKS, find_last_entry, has_ended
+from hashell.model.values.scalars import integer_of
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_PENDING: Final = str(int(ExecStatus.PENDING))
+_HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
+
+
+def carry_over(known: _Element, told: _Element) -> None:
+    """Add in-progress operations to the `<node_state>` of a joining Pacemaker node, which reports only results.
+
+    known: the node's state in the CIB, which the reported state `told` is about to replace.
+    """
+    histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
+    results = _result_keys(known)
+    is_anew = results.isdisjoint(_result_keys(told)) if results else known.get("join") != "member"
+    for before in known.iterfind(_HISTORIES):
+        if (history := histories.get(before.get("id"))) is not None:
+            _carry_over(before, history)
+        elif not is_anew:  # without probes, a pending start can be a resource's first operation
+            _carry_over(before, history := shallow_copy(before))
+            for resources in told.iterfind("lrm/lrm_resources") if len(history) else ():
+                resources.append(history)
+
+
+def _carry_over(before: _Element, history: _Element) -> None:
+    migration = next((record for record in history if record.get("operation") in MIGRATIONS), None)
+    last = migration if find_last_entry(history) is None else find_last_entry(history)
+    is_down = (migration is None or last is not migration) and not was_active(history)
+    for record in before:
+        task = record.get("operation", "") if _is_outstanding(record, history) else _still_marked(record, last)
+        if task == "start" or (task == "stop" and is_down):
+            history[:] = [*(result for result in history if result is not last), _as_start(record, history)]
+            return
+        if last is not None and task in TASKS:
+            # With a migration's id, no later result would overwrite the mark.
+            last.attrib.update({"id": f"{history.get('id')}_last_0", IN_PROGRESS: task})
+
+
+def _as_start(pending: _Element, history: _Element) -> _Element:
+    """Copy a pending entry as a start. A stop that is queued behind a start has overwritten the start's entry."""
+    start = shallow_copy(pending)
+    if start.get("operation") == "stop":
+        start.attrib.update({"operation": "start", "operation_key": f"{history.get('id')}_start_0"})
+        start.attrib.update({"crm-debug-origin": AT_JOIN, IN_PROGRESS: "stop"})
+    return start
+
+
+def _result_keys(state: _Element) -> set[str | None]:
+    return {record.get("transition-key") for record in state.iter("lrm_rsc_op") if record.get("op-status") != _PENDING}
+
+
+def _is_outstanding(record: _Element, told: _Element) -> bool:
+    """Return whether an entry is pending, and the history `told` has no result for it or for a later operation."""
+    key, begun = record.get("transition-key"), integer_of(record, "last-rc-change")
+    single = (result for result in told if not integer_of(result, "interval"))
+    return record.get("op-status") == _PENDING and not any(
+        result.get("transition-key") == key or integer_of(result, "last-rc-change") > begun for result in single
+    )
+
+
+def _still_marked(record: _Element, last: _Element | None) -> str:
+    """Return the task marked at the previous join if the last result has not changed since, else ''."""
+    task = record.get(IN_PROGRESS, "") if record.get("crm-debug-origin") == AT_JOIN else ""
+    if last is None or any(record.get(name) != last.get(name) for name in ("transition-key", "call-id")):
+        return ""
+    return "" if has_ended(last, task) else task

@@ -1,13 +1,11 @@
 """The controller's invariants, checked against the simulated world after every turn (docs/internals/controller.md).
 
 The judge sees only damage, such as a service that runs twice, which usually takes several coincidences. These checks
-fail at the first wrong decision. R5 is always checked. The controller only approximates R2, R3 and R4, so they are
-checked with `HASHELL_INVARIANTS=all`.
+fail at the first wrong decision.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
@@ -31,7 +29,6 @@ class ControllerInvariants:
 
     def __init__(self, process: ControllerProcess) -> None:
         self._process = process
-        self._check_all = os.environ.get("HASHELL_INVARIANTS") == "all"
         self._dc = ""  #: the DC that this process joined last
         self._results: dict[str, Operation] = {}  #: the last result of each resource at that join
         self._attributes: dict[str, str] = {}  #: the node's transient attributes at that join
@@ -50,7 +47,7 @@ class ControllerInvariants:
             check_waits(core.ctx, core.te, core.scheduling)
         except AssertionError as error:
             yield f"R5: {error}"
-        for effect in effects if self._check_all else ():
+        for effect in effects:
             match effect:
                 case InvokeScheduler(unhurried=False) if effect.reference == core.scheduling._awaited:
                     yield from self._check_input(effect.cib)

@@ -26,9 +26,7 @@ def stage() -> Stage:
 
 
 def check_on_dc(stage: Stage, effect: Effect) -> None:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("HASHELL_INVARIANTS", "all")
-        ControllerInvariants(stage.n3.processes["crmd"]).check_turn([effect])
+    ControllerInvariants(stage.n3.processes["crmd"]).check_turn([effect])
 
 
 @pytest.mark.parametrize("lost", [".", "lrm", "transient_attributes"])

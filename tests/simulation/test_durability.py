@@ -11,6 +11,7 @@ from tests.simulation.breeding import Copy
 from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.disk import FULL
+from tests.simulation.remotes import RemoteMachine
 
 THREE, PAIR, VOTER = Layout(3), Layout(2), Layout(2, voters=1)
 MERGES = ("revocation_during_isolation", "isolation_after_reboot", "edits_without_quorum")
@@ -48,10 +49,8 @@ def test_two_nodes_keep_acknowledged_writes(layout: Layout, name: str) -> None:
     play(start(layout), name)
 
 
-@long_run
-@pytest.mark.parametrize("name", MERGES)
-def test_remote_resource_is_known_after_a_merge(name: str) -> None:
-    scenario = start(THREE)
+def add_remote_node(scenario: ClusterScenario) -> RemoteMachine:
+    """Add the remote node `far`, and wait until it runs the resource `job`."""
     cluster, remote = scenario.cluster, scenario.cluster.remotes.add("far")
     hosts = cluster.nodes[1].machine.disk.document.find(".//nvpair[@name='pcmk_host_list']")
     cluster.configure(1, "resources", f'<nvpair id="{hosts.get("id")}" value="{hosts.get("value")} far"/>')
@@ -67,6 +66,31 @@ def test_remote_resource_is_known_after_a_merge(name: str) -> None:
         "</constraints></configuration>",
     )
     assert scenario.net.run_until(lambda: "job" in remote.active, 20.0)
+    return remote
+
+
+@long_run
+def test_the_return_of_an_unfenced_connection_host_leaves_the_remote_node_alone() -> None:
+    scenario = start(THREE)
+    cluster, remote = scenario.cluster, add_remote_node(scenario)
+    scenario.net.run(3.0)
+    (former,) = (node for node in cluster.nodes.values() if node.name in remote.links)
+    booted, cluster.power.failing = remote.began, 1.0
+    former.processes["crmd"].freeze(4.0)
+    scenario.net.partition(tuple(id for id in cluster.nodes if id != former.id))
+    assert scenario.net.run_until(lambda: len(remote.links) == 2, 4.0)
+    scenario.net.run(6.0)
+    scenario.net.heal()
+    scenario.net.run(5.0)
+    scenario.peace()
+    assert remote.began == booted and "job" in remote.active
+
+
+@long_run
+@pytest.mark.parametrize("name", MERGES)
+def test_remote_resource_is_known_after_a_merge(name: str) -> None:
+    scenario = start(THREE)
+    cluster, remote = scenario.cluster, add_remote_node(scenario)
     play(scenario, name)
     assert "job" in remote.active
     assert (

@@ -289,7 +289,7 @@ class RemoteNodeManager:
         else:
             then()
 
-    def _list_broken_connections(self) -> list[str]:
+    def _list_broken_connections(self) -> list[Connection]:
         """Return the connections that were established here and then lost, and that may still cause fencing."""
         found = []
         for connection in self.connections.values():
@@ -297,18 +297,22 @@ class RemoteNodeManager:
             if connection.phase is not Phase.DOWN or resource is None or resource.failed is None:
                 continue
             if resource.failed.action in ("monitor", "asyncmon") and (resource.active or connection.displaced):
-                found.append(connection.name)
+                found.append(connection)
         return found
 
     def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
         """Drop the history of broken connections that run on another member, according to the node `states` by id.
 
-        The scheduler would attribute the failure to the current connection, and fence a healthy remote node.
+        The scheduler would attribute the failure to the current connection, and fence a healthy remote node. A former
+        host's history also shows the connection as running, so the other one must be newer: either the remote node
+        reported the takeover, or the timestamps say so.
         """
         others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
-        for name in self._list_broken_connections():
+        for connection in self._list_broken_connections():
+            name = connection.name
+            since = 0.0 if connection.displaced else self.ctx.epoch - (self.ctx.now - connection.since)
             histories = (each for state in others if state is not None for each in state.iter("lrm_resource"))
-            if any(each.get("id") == name and was_active(each) and not has_failed(each) for each in histories):
+            if any(each.get("id") == name and _has_connected_since(each, since) for each in histories):
                 self.ctx.log("notice", f"discarding the failure of connection {name}: another node has reconnected")
                 self._own.state.forget(name)
 
@@ -412,3 +416,10 @@ class RemoteNodeManager:
         node, _, what = name.removeprefix(TIMER).rpartition(":")
         if connection := self.connection(node):
             connection.timer(what)
+
+
+def _has_connected_since(history: etree._Element, epoch: float) -> bool:
+    """Return whether an `<lrm_resource>` shows a healthy connection that was started after the time `epoch`."""
+    starts = (entry for entry in history if entry.get("operation") in ("start", "migrate_from"))
+    is_newer = any(integer_of(entry, "last-rc-change") > epoch for entry in starts)
+    return is_newer and was_active(history) and not has_failed(history)

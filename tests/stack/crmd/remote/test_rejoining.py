@@ -130,3 +130,31 @@ def test_the_failure_of_the_current_connection_survives_a_join() -> None:
     world.crash(3)
     world.remotes.daemon_dies(remote)
     world.run_until(lambda: "r1" in world.hosts[2].fencing, 30)
+
+
+def test_a_connection_that_broke_during_isolation_does_not_get_the_remote_node_fenced() -> None:
+    world, remote = cluster()
+    world.fence_time = 1000.0
+    former = world.freeze(1)
+    world.run_until(lambda: len(remote.links) == 2, 30)
+    world.run(1)
+    world.thaw(former)
+    former.do(lambda core: core.remote_lost("r1", remote.links.pop("n1"), "", world.now))
+    world.run(10)
+    assert not any("r1" in host.fencing for host in world.hosts.values())
+    assert world.settled() and "d_stop_0" not in remote.operations
+
+
+def test_the_history_of_a_former_host_does_not_hide_the_failure_of_the_current_connection() -> None:
+    world, remote = cluster()
+    world.fence_time = 1000.0
+    former = world.freeze(1)
+    world.run_until(lambda: len(remote.links) == 2, 30)
+    world.run(1)
+    del remote.links["n1"]
+    (current,) = (host for host in world.hosts.values() if host.name in remote.links)
+    world.remotes.daemon_dies(remote)
+    world.thaw(former)
+    world.crash(next(number for number in (2, 3) if number != current.node_id))
+    world.run(10)
+    assert "r1_last_failure_0" in records(world, current.name, "r1")

@@ -17,6 +17,7 @@ from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.waits import check_waits
 from hashell.stack.effects import AskCib, Effect, SendPeer
+from hashell.stack.wire.access.verdicts import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 
 if TYPE_CHECKING:
@@ -31,13 +32,17 @@ class ControllerInvariants:
         self._process = process
         self._dc = ""  #: the DC that this process joined last
         self._results: dict[str, Operation] = {}  #: the last result of each resource at that join
-        self._attributes: dict[str, str] = {}  #: the node's transient attributes at that join
+        self._attributes: dict[str, str] = {}  #: the node's transient attributes, if unchanged since that join
 
     def check_turn(self, effects: Iterable[Effect]) -> None:
         """Raise Violation if the turn that returned these effects broke an invariant."""
         process = self._process
         for violation in self._find_violations(effects):
             process.world.violated(f"{process.node.name}: {violation}")
+
+    def forget_changed_attributes(self) -> None:
+        """Stop expecting the attributes that changed since the join, even if they return to their former value."""
+        self._attributes = dict(sorted(self._attributes.items() & self._current_attributes().items()))
 
     def _find_violations(self, effects: Iterable[Effect]) -> Iterator[str]:
         core = self._process.core
@@ -72,6 +77,7 @@ class ControllerInvariants:
     def _record_join(self, dc: str) -> None:
         resources = self._process.core.lrm.state.resources
         self._dc, self._attributes = dc, self._current_attributes()
+        self._attributes.pop(SHUTDOWN, None)  # the controller owns it, and a crashed one's request must be deleted
         self._results = {id: resource.last for id, resource in resources.items() if resource.last is not None}
 
     def _check_input(self, cib: etree._Element) -> Iterator[str]:

@@ -8,8 +8,9 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.history import NO_UUID
-from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
+from hashell.stack.crmd.effects import AttrdUpdate, ExecuteOperation, InvokeScheduler
 from hashell.stack.effects import AskCib, Effect, SendPeer
+from tests.simulation.breeding import Copy
 from tests.simulation.invariants import ControllerInvariants
 from tests.simulation.judge import Violation
 from tests.simulation.sites import REPLICATED
@@ -37,6 +38,30 @@ def test_status_missing_from_the_scheduler_input(stage: Stage, lost: str) -> Non
     cib.find("status/node_state[@uname='n1']").find(lost).clear()
     with pytest.raises(Violation, match="R2"):
         check_on_dc(stage, invocation)
+
+
+def test_an_attribute_that_was_deleted_and_set_again_may_still_be_in_transit(stage: Stage) -> None:
+    def delete_and_restore() -> None:
+        controller = stage.n1.processes["crmd"]
+        for step, value in enumerate(("1", None, "1")):
+            cib = copy_tree(stage.n3.processes["cib"].core.document)
+            controller.perform([AttrdUpdate("n1", (("pingd", value),))])
+            stage.net.run(0.5)
+            if not step:
+                controller.invariants._record_join("n3")
+        check_on_dc(stage, InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib))
+
+    assert Copy(delete_and_restore).result()[1] == ""
+
+
+def test_the_shutdown_request_of_a_crashed_controller_is_not_expected(stage: Stage) -> None:
+    def crash_during_shutdown() -> None:
+        stage.n1.stop()
+        stage.net.run(0.05)
+        stage.n1.kill("crmd")
+        assert stage.net.run_until(lambda: not stage.n1.up and not stage.n1.machine.active, 40.0)
+
+    assert Copy(crash_during_shutdown).result()[1] == ""
 
 
 def test_a_running_node_recorded_as_fenced(stage: Stage) -> None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.values.scalars import integer_of
 from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
-from hashell.stack.effects import AskCib
+from hashell.stack.effects import AskCib, Effect
 from hashell.stack.wire.cib import messages
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process, connect
@@ -26,6 +28,11 @@ class AttributeManager(Process):
         self._tries = restart_recovery.TRIES
         self._cib: Connection | None = None
         self._asked: dict[int, None] = {}
+
+    def perform(self, effects: Iterable[Effect]) -> None:
+        if controller := self.node.processes.get("crmd"):
+            controller.invariants.forget_changed_attributes()
+        super().perform(effects)
 
     def start(self) -> None:
         node = self.node

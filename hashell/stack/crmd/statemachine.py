@@ -81,7 +81,7 @@ class StateMachine:
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
         self.lease_recovery = LeaseRecovery(self.ctx, self.lrm, self.joiner, self._confirm)
-        self.rejoining = RejoinAfterFencing(self.ctx, self.joiner)
+        self.rejoining = RejoinAfterFencing(self.ctx, self.joiner.announce)
         self.results = Results(self.ctx, self.te)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)

@@ -6,12 +6,13 @@ It sends no new join offer. It may get the result later than this node, so the C
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.membership.peers import OURS
 from hashell.stack.effects import SetTimer
 
@@ -23,9 +24,9 @@ _FIRST, _LAST = 0.5, 64.0
 class RejoinAfterFencing:
     """Polls the CIB and rejoins if it shows this node as not joined."""
 
-    def __init__(self, context: Context, joiner: Joiner) -> None:
+    def __init__(self, context: Context, announce: Callable[[], None]) -> None:
         self._ctx = context
-        self._joiner = joiner
+        self._send_announcement = announce
         self._pause = _FIRST
 
     def outlived_fencing(self) -> None:
@@ -50,4 +51,4 @@ class RejoinAfterFencing:
 
     def _announce(self) -> None:
         self._ctx.log("notice", f"DC {self._ctx.dc} may consider this node fenced; rejoining")
-        self._joiner.announce()
+        self._send_announcement()

@@ -13,6 +13,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.board.problems import problems_of
@@ -78,7 +79,8 @@ def wait_for_transition(
         _refuse_stalled_transition(cib)
         board, idle_since = context.board(), idle_since or time.monotonic()
         unmet = find_unmet_goals(cib, board, goals or ())
-        if unmet and all(each.is_pending for each in unmet) and time.monotonic() < idle_since + _PENDING_SECONDS:
+        may_resolve = unmet and (all(each.is_pending for each in unmet) or _is_outdated(context, cib))
+        if may_resolve and time.monotonic() < idle_since + _PENDING_SECONDS:
             on_wait(f"{unmet[0].message} yet")
             continue
         context.note("the cluster has settled")
@@ -96,6 +98,11 @@ def wait_for_transition(
         Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows the pending actions")
     )
     return ExitCode.TIMEOUT
+
+
+def _is_outdated(context: Context, cib: Cib) -> bool:
+    """Return whether the CIB manager has updates that this client's subscription has not applied to `cib` yet."""
+    return CibVersion.of(cib.root) < CibVersion.of(context.run(context.cluster().newest()))
 
 
 def _refuse_stalled_transition(cib: Cib) -> None:

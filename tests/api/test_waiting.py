@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from copy import deepcopy
 from types import SimpleNamespace
 from typing import Any
 
@@ -28,13 +29,17 @@ def board_of(cib: etree._Element) -> Board:
     return snapshot_of(cib, when=NOW).board
 
 
-def wait(before: Board, *after: Board, goals: list[Goal] | None = None, failures: Any = None, idle: bool = True) -> int:
+def wait(
+    before: Board, *after: Board, goals: list[Goal] | None = None, failures: Any = None, idle: bool = True, lag: int = 0
+) -> int:
     """Wait for a cluster that shows the next of the boards `after` each time it becomes idle."""
     root, boards = cluster(), iter(after)
     root.find("configuration/crm_config//nvpair[@name='stonith-enabled']").set("value", "true")
 
     async def read() -> etree._Element:
-        return root
+        newest = deepcopy(root)
+        newest.set("num_updates", str(int(root.get("num_updates")) + lag))
+        return newest
 
     session: Any = SimpleNamespace(
         is_file=False,
@@ -69,6 +74,11 @@ def test_a_request_without_effect_fails(state: State) -> None:
     goal = Goal(node if state is State.STANDBY else "db", state, "other" if state is State.ON_NODE else node)
     with pytest.raises(HashellError, match="db is"):
         wait(fine, fine, goals=[goal])
+
+
+def test_a_lagging_subscription_does_not_fail_the_wait() -> None:
+    running, stopped = board_of(cluster()), board_of(without(cluster(), "db"))
+    assert wait(running, running, stopped, goals=[Goal("db", State.STOPPED)], lag=1) == ExitCode.OK
 
 
 def test_an_expected_start_is_awaited() -> None:

@@ -57,17 +57,26 @@ class ActionRequest:
         )
         self._edit(after)
         changes = [*list_changes(Configuration(before), after), *self._list_status_changes(after.root)]
-        if is_acl_filtered(before) and not caller.is_file:
+        if caller.is_status_hidden() or (is_acl_filtered(before) and not caller.is_file):
             return build_plan(
                 changes, (), [Warned(message="ACLs hide part of the cluster, so the effects are unknown")]
             )
         risks = [Risk(message=text) for text in find_risks(caller, before, after.root)]
         notes = [] if self._move else after.notes  # the note of a move assumes that its constraint stays
-        return build_plan(
-            changes,
-            predict_steps(caller, before, after.root),
-            [*risks, *fencing_gap_warnings(before, after.root), *notes],
-        )
+        steps = predict_steps(caller, before, after.root)
+        if caller.is_restricted():
+            notes = [*notes, Warned(message="ACLs hide part of the cluster, so the plan may be incomplete")]
+        elif changes and not steps and self._is_disruption_expected():
+            message = f"the {self._verb} of {self._target} causes no action now, but stays in force and can do so later"
+            notes = [*notes, Warned(message=message, hint=f"see `why {self._target}`")]
+        return build_plan(changes, steps, [*risks, *fencing_gap_warnings(before, after.root), *notes])
+
+    def _is_disruption_expected(self) -> bool:
+        """Return whether the action requests that a running resource stop or move."""
+        board = build_board(self._before)
+        if self._verb == "standby":
+            return bool(board.on(self._target))
+        return self._verb in ("stop", "move") and any(board.places(action.subject) for action in self._actions)
 
     def run(self, expect: str, wait: float) -> None:
         """Carry the action out if its plan is the expected one, and wait up to `wait` seconds for its effect."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
+import pwd
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 
 from hashell.api.context import Context
 from hashell.api.conversion import convert_diagnostics
@@ -11,12 +13,15 @@ from hashell.api.errors import Incomplete, Refused, with_exit_code
 from hashell.api.goals import Goal
 from hashell.api.results import Plan, Result
 from hashell.api.waiting import Baseline, wait_for_transition
+from hashell.client.cibcommands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, failed
-from hashell.client.source import Source
+from hashell.client.source import LiveSource, Source
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.stack.wire.pacemaker.users import unix_groups
+from hashell.status.board.acl_filter import has_history
 
 
 class Caller(Context):
@@ -68,6 +73,22 @@ class Caller(Context):
                 self.connection.end()
         if self.is_file and self.connection.user and acl.applies_to(self.cib().root, self.connection.user):
             raise HashellError(NeedsLiveCluster(what="enforcing ACLs"))
+
+    def is_restricted(self) -> bool:
+        """Return whether ACLs may hide part of the CIB from the caller. Raises HashellError."""
+        if self.is_file:
+            return False
+        cib, user = self.cib().root, self.connection.user
+        source = self.cluster().source
+        # The owner of an embedded cluster is its superuser.
+        if isinstance(source, LiveSource) and not source.settings.embedded:
+            with suppress(KeyError):
+                user = user or pwd.getpwuid(os.geteuid()).pw_name
+        return is_acl_filtered(cib) or bool(user and acl.may_be_filtered(cib, user, unix_groups(user)))
+
+    def is_status_hidden(self) -> bool:
+        """Return whether ACLs may hide where all resources run. Raises HashellError."""
+        return self.is_restricted() and not has_history(self.cib().root)
 
     @contextmanager
     def changing(self, purpose: str) -> Iterator[None]:

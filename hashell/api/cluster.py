@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Self
 
 from hashell.api.actions import ActionRequest
-from hashell.api.caller import Caller
+from hashell.api.caller import Caller, deny
 from hashell.api.convergence import converge
 from hashell.api.conversion import convert_board, convert_explanation, convert_report
 from hashell.api.events import follow_events
@@ -84,6 +84,8 @@ class Cluster:
     def status(self) -> Status:
         """Return the nodes, resources and problems."""
         board = self._begin().board_with_membership()
+        if self._caller.is_status_hidden():
+            board = replace(board, partial=True)
         # The controller's waits bypass ACLs, and could name hidden resources.
         return convert_board(replace(board, waits=()) if self._caller.connection.user else board)
 
@@ -101,9 +103,11 @@ class Cluster:
         """Explain the state of a resource or node or, with `node`, why a resource does or does not run there."""
         from hashell.api.explanations import explain_state
 
+        if self._begin().is_status_hidden():
+            raise deny(f"cannot explain {name}: ACLs hide the cluster's status", "allow reading /cib/status")
         names = [name, node] if node else [name]
         try:
-            explanation = explain_state(self._begin(), names)
+            explanation = explain_state(self._caller, names)
         except HashellError as error:
             if isinstance(error.diagnostics[0], ChangeImpossible):
                 cib = self._caller.cib()  # report an unknown name with the same reason as the other methods

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.api import results
 from hashell.authoring.desired.masking import mask_text
+from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Place, printable
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of
@@ -35,6 +36,8 @@ def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Mess
 
 def convert_board(board: Board) -> results.Status:
     """Return the status that a board shows."""
+    if board.partial:
+        board = _mark_absences_unknown(board)
     return results.Status(
         name=board.cluster_name,
         dc=board.dc,
@@ -50,6 +53,16 @@ def convert_board(board: Board) -> results.Status:
         problems=tuple(map(_convert_problem, problems_of(board))),
         notices=tuple(map(_convert_problem, notices_of(board))),
     )
+
+
+def _mark_absences_unknown(board: Board) -> Board:
+    """Mark absent nodes and inactive resources as unknown, because those whose status ACLs hide look the same."""
+    nodes = (replace(node, state="unknown") if node.state in ("offline", "UNCLEAN") else node for node in board.nodes)
+    resources = (
+        view if view.nodes else replace(view, role="Unknown", veiled=True, idle=False, unseen=False, coming="")
+        for view in board.resources
+    )
+    return replace(board, nodes=tuple(nodes), resources=tuple(resources))
 
 
 def _convert_resources(board: Board) -> Iterator[results.Resource]:

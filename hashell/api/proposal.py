@@ -20,10 +20,11 @@ from hashell.api.steps import find_risks, join_transitions, predict_steps
 from hashell.authoring.deletion_checks import resources_of
 from hashell.authoring.desired.edited_text import apply_edited, compute_revision, render_editable
 from hashell.authoring.desired.reconciliation import Leftovers, reconcile
+from hashell.authoring.desired.runtime_settings import find_lost_constraints
 from hashell.authoring.workspace import Workspace, downgrade_to_warning
-from hashell.client.cibcommands import is_acl_filtered
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.references import list_references
 from hashell.grammar.edit.values import set_parameter
 from hashell.grammar.tree import Statement, substitute
 from hashell.model.diagnostics import HashellError, Severity
@@ -66,8 +67,11 @@ def propose(caller: Caller, request: TextRequest) -> Proposal:
     """Compare a request with the current configuration. Raises HashellError."""
     workspace = Workspace(caller.connection, caller)
     before, is_local = workspace.config.root, caller.connection.is_local
-    if is_acl_filtered(before) and not caller.is_file:
-        raise deny("cannot compute a plan: ACLs hide part of the cluster", "the user needs read access to /cib")
+    if caller.is_restricted():
+        raise deny(
+            "cannot compute a plan: ACLs hide part of the cluster",
+            "the user needs read access to /cib, without deny rules",
+        )
     if request.secrets is not None and is_local:
         raise deny("this connection cannot copy secrets", "run `hashell apply --secrets` on a node")
     statements, leftovers = _build_target(workspace, request)
@@ -151,13 +155,21 @@ def _predict(caller: Caller, before: Element, after: Element, changed: set[str])
     else:
         steps = predict_steps(caller, before, after)
     caller.tell(*(Risk(message=text) for text in find_risks(caller, before, after)))
-    if unmanaged := sorted(
-        changed & {base_name(view.id) for view in board.resources if view.nodes and not view.managed}
-    ):
+    for constraint, members in find_lost_constraints(before, after):
+        caller.tell(Risk(message=f"{constraint} would be deleted, and no longer restrict {' '.join(members)}"))
+    if unmanaged := _select_unmanaged(board, changed, (before, after)):
         caller.tell(
             Warned(message=f"unmanaged resources may restart or move once they are managed: {' '.join(unmanaged)}")
         )
     return steps, to_stop
+
+
+def _select_unmanaged(board: Board, changed: set[str], cibs: Sequence[Element]) -> list[str]:
+    """Return the running resources, unmanaged or in maintenance, whose definitions or constraints change."""
+    constraints = (each for cib in cibs for each in cib.iterfind("configuration/constraints/*"))
+    affected = changed.union(*(list_references(each) for each in constraints if each.get("id") in changed))
+    unmanaged = (view for view in board.resources if not view.managed or view.maintenance or view.left_alone)
+    return sorted(affected & {base_name(view.id) for view in unmanaged if view.nodes})
 
 
 def _select_active(board: Board, names: Sequence[str]) -> list[str]:

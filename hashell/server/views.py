@@ -22,6 +22,7 @@ from hashell.model.secrets import redact_pair_value
 from hashell.server import limits
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.users import unix_groups
+from hashell.status.board.acl_filter import has_history
 from hashell.status.board.build import with_daemon_state
 from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.hung_controller import with_hung_controller
@@ -153,4 +154,5 @@ class ViewBuilder:
             remedy = f"assign a role: hashell configure acl_target {user} ROLE"
             raise HttpError(403, "forbidden", f"the cluster's ACLs let {user} read nothing", remedy)
         # The daemons' state is left out: it names resources and devices, and ACLs cannot filter it.
-        return self._reader.read(cib, when=state.when)
+        snapshot = self._reader.read(cib, when=state.when)
+        return snapshot if has_history(cib) else replace(snapshot, board=replace(snapshot.board, partial=True))

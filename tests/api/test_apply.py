@@ -172,3 +172,36 @@ def test_invalid_input_changes_nothing(site: api.Cluster, cib_file: Path, text: 
 def test_the_daemons_properties_are_not_overridden(site: api.Cluster, hashell: Hashell) -> None:
     hashell("configure", "property", "cluster-name=real", "have-watchdog=true")
     assert not site.plan("property cluster-name=exported have-watchdog=false").changed
+
+
+@pytest.mark.parametrize("constraint", ["drbd-fence-by-handler-r0-web", "cli-ban-web-on-node2"])
+def test_a_rename_that_lifts_a_ban_needs_review(site: api.Cluster, constraint: str) -> None:
+    site.apply(f"location {constraint} web -inf: node2")
+    renamed = WEB.replace(" web ", " shop ")
+    with pytest.raises(api.Refused) as refusal:
+        site.apply(renamed, prune=True)
+    assert site.apply(renamed, prune=True, expect=refusal.value.plan.id).committed
+
+
+def test_changes_that_maintenance_defers_cause_a_warning(site: api.Cluster) -> None:
+    assert not site.plan_action("stop", "web").diagnostics
+    site.apply("property maintenance-mode=true")
+    for plan in (
+        site.plan(RESTARTING),
+        site.plan("location away web -inf: node1"),
+        site.plan_action("stop", "web"),
+        site.plan_action("move", "web", "node2"),
+        site.plan_action("standby", "node1"),
+    ):
+        assert not plan.steps and [each.severity for each in plan.diagnostics] == ["warning"]
+
+
+def test_a_kept_setting_is_not_reported_as_lost(site: api.Cluster) -> None:
+    site.stop("web")
+    assert not site.plan(WEB.replace("disk www", "www disk")).diagnostics
+
+
+def test_a_member_that_overrides_the_file_causes_a_warning(site: api.Cluster) -> None:
+    site.start("disk")
+    (warning,) = site.plan(WEB.replace("disk www", "disk www meta target-role=Stopped")).diagnostics
+    assert "disk" in warning.text and "target-role=Started" in warning.text

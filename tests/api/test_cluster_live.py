@@ -95,6 +95,27 @@ def test_acls_apply_to_every_kind_of_change(live: api.Cluster) -> None:
     assert live.cleanup("bad", wait=DEADLINE).changed
 
 
+@pytest.mark.parametrize(
+    "rules",
+    [
+        "write xpath:/cib/configuration",
+        "write xpath:/cib deny tag:status",
+        "write xpath:/cib deny tag:lrm deny tag:acls",
+    ],
+)
+def test_a_hidden_status_is_unknown_and_permits_no_unplanned_stop(live: api.Cluster, rules: str) -> None:
+    live.apply(f"property enable-acl=true\nrole editor {rules}\nacl_target author editor")
+    with api.connect(user="author") as author:
+        for method, argument in ((author.apply, "group web disk www meta target-role=Stopped"), (author.why, "www")):
+            with pytest.raises(api.HashellError) as error:
+                method(argument)
+            assert error.value.exit_code == 4
+        status = author.status()
+        assert status.partial and {(each.state, each.problem) for each in status.resources} == {("Unknown", False)}
+        assert {node.state for node in status.nodes} <= {"unknown", "online"}
+        assert "ACLs" in author.plan_action("stop", "web").diagnostics[0].text
+
+
 def test_secrets_reach_all_nodes_and_are_compared(live: api.Cluster, cluster: Path, tmp_path: Path) -> None:  # noqa: F811
     text = WEB.replace("hunter2", "lrm://")
     for directory in (None, tmp_path):

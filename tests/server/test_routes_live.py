@@ -16,6 +16,8 @@ primitive vault ocf:pacemaker:Dummy params passwd={SECRET} fake="postgres://app:
 primitive {HIDDEN} ocf:pacemaker:Dummy
 node 1: node1 attributes bmc_password={SECRET}
 colocation together inf: {HIDDEN} web
+role auditor read xpath:/cib deny tag:status
+acl_target auditing auditor
 role viewer read xpath:/cib
 role webmaster read xpath:/cib write ref:web deny xpath:"//*[@id='{HIDDEN}' or @rsc='{HIDDEN}']" deny xpath://acls
 acl_target viewing viewer
@@ -124,7 +126,10 @@ def test_acls_hide_a_resource_on_every_route(site, server):
     replies = [server.get(path, token) for path in READS]
     replies.append(act(server, token, "stop", "web", "plan"))
     text = "primitive web ocf:pacemaker:Dummy meta target-role=Stopped"
-    replies.append(server.request("POST", "/v1/plan", {"text": text}, token))
+    # A plan would miss that the hidden resource stops too.
+    assert "ACLs" in replies[-1].json["diagnostics"][-1]["text"]
+    refusal = server.request("POST", "/v1/plan", {"text": text}, token)
+    assert refusal.status == 403 and HIDDEN not in refusal.text
     assert HIDDEN in act(server, site.admin_token, "stop", "web", "plan").text
     with server.events(token, "?status=true") as stream:
         messages = [next(stream)]
@@ -139,6 +144,15 @@ def test_acls_hide_a_resource_on_every_route(site, server):
     assert hidden.text == absent.text.replace("absent", HIDDEN)
     assert server.get("/v1/health", token).status == 403
     assert act(server, token, "stop", "vault").status == 403
+
+
+def test_a_hidden_status_is_not_reported_as_an_outage(site, server):
+    token = site.tokens.create("auditing", "auditing")
+    status = server.get("/v1/status", token).json
+    assert status["partial"] and {each["state"].lower() for each in status["nodes"] + status["resources"]} == {
+        "unknown"
+    }
+    assert {server.get(path, token).status for path in ("/metrics", "/v1/why/web")} == {403}
 
 
 def test_acls_limit_a_token_with_write_access(site, server):

@@ -19,9 +19,11 @@ from hashell.authoring.desired.runtime_settings import (
 )
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.defaults import statement_error
 from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.lost_settings import LostRestriction
 from hashell.grammar.edit.objects import keep_order
 from hashell.grammar.ids import IdStore
 from hashell.grammar.tree import (
@@ -79,6 +81,8 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 else:
                     leftovers.extra.append(key.name)
         apply_statements(config, statements, Mode.UPDATE, previous=before)
+        # These settings are restored below.
+        config.notes[:] = [note for note in config.notes if not isinstance(note, LostRestriction)]
         target, ids = index_objects(config), config.ids()
         for constraint in list_runtime_constraints(config.root):
             if (resource := constraint.get("rsc")) and Key(resource) not in target:
@@ -93,6 +97,7 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
         for key, old in current.items():
             if key in target and old.tag in RESOURCES:
                 leftovers.kept += [(key.name, pair) for pair in _keep_inherited(old, target[key], ids)]
+        config.notes += _warn_of_overrides(target, named, leftovers)
         _restore_equivalent(config, current)
         keep_order(config, before)
     return leftovers
@@ -200,6 +205,25 @@ def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Elemen
             if restricts.get(name) and name not in specified and pair.find("../rule") is None:
                 carry_over(pair, new, ids)
                 yield pair
+
+
+def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: Leftovers) -> Iterator[CheckWarning]:
+    """Yield a warning for each kept meta attribute that contradicts the one that the files give to a container."""
+    kept = {
+        (owner, pair.get("name", "")): pair.get("value", "")
+        for owner, pair in leftovers.kept
+        if pair is not None and pair.get("name") in OPERATOR_META and Key(owner) in target
+    }
+    for (owner, name), value in kept.items():
+        for container in target[Key(owner)].iterancestors(*CONTAINERS):
+            ident, pair = container.get("id", ""), container.find(f"meta_attributes/nvpair[@name='{name}']")
+            if pair is None or Key(ident) not in named or (ident, name) in kept:
+                continue
+            if pair.get("value", "").lower() != value.lower():
+                message = f"{name}={value} is kept, although the files set {pair.get('value')} for {ident}"
+                yield CheckWarning(
+                    owner=owner, message=message, hint=f"to remove it: resource meta {owner} delete {name}"
+                )
 
 
 def _restore_equivalent(config: Configuration, current: dict[Key, Element]) -> None:

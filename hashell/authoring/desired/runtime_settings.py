@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from copy import deepcopy
 
 from lxml import etree
@@ -30,6 +31,22 @@ def list_runtime_constraints(cib: Element) -> list[Element]:
     """Return the constraints of `move` and `ban`, of DRBD's fence-peer handler, and of secrets that a node lacks."""
     locations = cib.iterfind("configuration/constraints/rsc_location")
     return [each for each in locations if each.get("id", "").startswith(("cli-", "drbd-fence-by-"))] + list_bans(cib)
+
+
+def find_lost_constraints(before: Element, after: Element) -> Iterator[tuple[str, list[str]]]:
+    """Yield each run-time constraint that is deleted along with a group or clone, and the members that remain."""
+    remaining = {
+        each.get("id") for path in ("resources//*", "constraints/*") for each in after.iterfind(f"configuration/{path}")
+    }
+    deleted = {
+        e.get("id"): e for e in before.iterfind("configuration/resources//*[@id]") if e.get("id") not in remaining
+    }
+    for constraint in list_runtime_constraints(before):
+        container = deleted.get(constraint.get("rsc"))
+        if container is None or constraint.get("id") in remaining:
+            continue
+        if members := [each.get("id", "") for each in container.iter("primitive") if each.get("id") in remaining]:
+            yield constraint.get("id", ""), members
 
 
 def list_volatile_pairs(cib: Element) -> list[Element]:

@@ -22,6 +22,10 @@ Element = etree._Element
 _RESTRICTING_FLAGS = {"is-managed": False, "maintenance": True}
 
 
+class LostRestriction(CheckWarning):
+    """A resource is no longer kept stopped or unmanaged by its container."""
+
+
 @contextmanager
 def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collection[str] = ()) -> Iterator[None]:
     """Add a warning to `cib` for each constraint or restriction that a container's members lose in the block.
@@ -44,7 +48,9 @@ def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collect
     for member, remaining in _map_restrictions(cib, members).items():
         if lifted := " ".join(sorted(restrictions[member] - remaining)):
             message = f"{lifted} no longer applies, so the cluster may start or move this resource"
-            cib.notes.append(CheckWarning(owner=member, message=message, hint=f"to prevent that, set it on {member}"))
+            cib.notes.append(
+                LostRestriction(owner=member, message=message, hint=f"to prevent that, set it on {member}")
+            )
 
 
 def _find_primitives(cib: Cib, names: list[str]) -> dict[str, Element]:

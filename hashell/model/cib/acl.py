@@ -126,6 +126,22 @@ def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
     return _is_allowed(cib, "read", flags) and not any("deny" in own for own in flags.values())
 
 
+def may_be_filtered(visible: etree._Element, user: str, groups: Sequence[str]) -> bool:
+    """Return whether a deny rule may have removed something from the CIB that `user` has read.
+
+    Denied elements leave no trace, so any deny rule counts, and so do ACL settings that are hidden themselves.
+    """
+    if visible.find("configuration/crm_config") is None:
+        return True
+    if not applies_to(visible, user):
+        return False
+    kinds = {kind for kind, _ in permissions(visible, user, groups)}
+    assigned, defined = (
+        {each.get("id") for each in visible.iterfind(f"configuration/acls/{path}")} for path in ("*/role", "acl_role")
+    )
+    return not kinds or "deny" in kinds or not assigned <= defined
+
+
 def _purge(element: etree._Element, flags: Flags) -> bool:
     """Reduce an element to its readable parts; False when there are none."""
     own = flags.get(element, ())

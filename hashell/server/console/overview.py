@@ -15,6 +15,7 @@ from hashell.lightclass import replace
 from hashell.model.events import Event
 from hashell.model.remedies import commands_in
 from hashell.model.values.ids import base_name
+from hashell.status.board.acl_filter import has_history
 from hashell.status.board.notices import format_problem_count, merge_by_urgency, notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
@@ -32,7 +33,7 @@ def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: b
     `restricted` means that ACLs have filtered the snapshot, so that what is missing from it proves nothing.
     """
     board = snapshot.board
-    if restricted and snapshot.cib is not None and snapshot.cib.find("status//lrm_rsc_op") is None:
+    if restricted and snapshot.cib is not None and not has_history(snapshot.cib):
         board = replace(board, partial=True)
     problems = add_start_times(problems_of(board), events)
     notices = add_start_times(notices_of(board), events)

@@ -15,7 +15,9 @@ from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.families import pacemaker_families
 from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 from hashell.server.context import SERVICES, current_view, run_blocking
+from hashell.server.responses import HttpError
 from hashell.server.views import View
+from hashell.status.board.acl_filter import has_history
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display
 
@@ -29,6 +31,8 @@ class _ViewCollector(Collector):
         snapshot = self.view.unredacted
         assert snapshot.cib is not None
         if self.view.restricted:
+            if not has_history(snapshot.cib):  # the metrics would report an outage
+                raise HttpError(403, "forbidden", "ACLs hide the cluster's status", "allow reading /cib/status")
             families = pacemaker_families(facts_of(snapshot.cib, Display(), int(snapshot.when), "hashell serve"))
         else:
             families = ClusterCollector(self.source, storage=False).collect()

@@ -20,6 +20,11 @@ def is_partial(cib: etree._Element) -> bool:
     return not _ALWAYS & set(cib.attrib)
 
 
+def has_history(cib: etree._Element) -> bool:
+    """Return whether the CIB records any operation. If ACLs hide them all, running resources look stopped."""
+    return cib.find("status//lrm_rsc_op") is not None
+
+
 def mark_hidden(view: ResourceView) -> ResourceView:
     """Mark an apparent orphan as hidden by ACLs. Without its configuration, its role and parent are unknown."""
     if not view.orphan:

@@ -279,10 +279,20 @@ def _find_recovery_end(
             continue
         if found := line.match(*_QUORUM):
             quorate = found.id is EventId.QUORUM_GAINED
-        elif quorate and when >= sure and (line.match(EventId.DC_IDLE) or (not decided and _read_joined(line))):
-            return when
+        elif quorate and when >= sure:
+            if line.match(EventId.DC_IDLE):
+                return when
+            if not decided and _read_joined(line) and not _precedes_recovery(moments, ring, when):
+                return when
         decided = decided or _is_decision(line)
     return math.inf
+
+
+def _precedes_recovery(moments: list[tuple[float, LogLine]], ring: _Ring, joined: float) -> bool:
+    """Return whether a node joined before the DC had reacted to the loss, as after a fast reboot."""
+    return joined < ring.when + _NOTIFY_SECONDS or any(
+        _is_decision(line) for when, line in moments if joined <= when < ring.when + _SETTLED
+    )
 
 
 def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
@@ -449,7 +459,7 @@ def _steps_after_rejoin(
     """
     node, lost, rest = loss
     back = (
-        (when, _read_ring(line)) for when, line in moments if when > lost and node in names.of_ids(_read_joined(line))
+        (when, _read_ring(line)) for when, line in moments if when >= lost and node in names.of_ids(_read_joined(line))
     )
     since, ring = next(back, (math.inf, ""))
     own = [line for line in lines if line.node == node]

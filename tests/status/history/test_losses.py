@@ -492,3 +492,24 @@ def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off()
         if one.kind != "resource"
     ]
     assert told == ["15 node2 was lost", "15 node2 is isolated and has no quorum", "22 node3 was lost"]
+
+
+@pytest.mark.parametrize("target", ["node1", "node2"])
+@pytest.mark.parametrize("same_membership", [True, False])
+def test_recovery_is_reported_if_the_node_rejoins_before_the_dc_reacts(target: str, same_membership: bool) -> None:
+    formed = "A new membership ({}) was formed. Members {}".format
+    events = [
+        ("10,000", "node1", formed("1.a", "joined: 2 left: 2" if same_membership else "left: 2")),
+        ("10,001", "node1", "Failed to receive the leave message. failed: 2"),
+        ("13,000", "node1", "transition 9 with 8 actions (/x/pe-input-21.bz2)"),
+        ("14,000", target, f"result of web-ip_start_0 on {target}: rc=0 status=0"),
+        ("15,000", "node1", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        ("18,000", "node1", "result of later_start_0 on node1: rc=0 status=0"),
+    ]
+    if same_membership:
+        events += [("10,002", "node2", formed("1.a", "joined: 1"))]
+    else:
+        events += [("12,000", "node1", formed("1.b", "joined: 2")), ("12,002", "node2", formed("1.b", "joined: 1"))]
+    loss = only(lines("".join(f"2026-12-23 17:45:{at} {node} daemon[5] NOTICE: {text}\n" for at, node, text in events)))
+    assert [(step.who, step.about) for step in loss.taken_over()] == [(target, "web-ip")]
+    assert loss.downtime("web-ip") == pytest.approx(4, abs=0.01)

@@ -273,6 +273,9 @@ class UnitJobs:
         if result == "dependency":
             return f"{state}: a unit that {unit} needs could not be started"
         # A skipped start leaves the state and the result of an earlier failure in place.
+        if result == "assert":
+            assertions = " and ".join(await self._find_unmet_conditions(path, "Assert")) or "its assertions hold"
+            return f"assertion failed: systemd starts {unit} only if {assertions}"
         if result == "done" and (conditions := await self._find_unmet_conditions(path)):
             return f"skipped: systemd starts {unit} only if {' and '.join(conditions)}"
         with contextlib.suppress(BusError):
@@ -282,13 +285,13 @@ class UnitJobs:
                 return f"{state}: {_describe_exit(outcome, code)}; see: journalctl -u {unit}"
         return state
 
-    async def _find_unmet_conditions(self, path: str) -> list[str]:
-        """Return the conditions that may have skipped a start: all of them, if a reload has erased their results."""
+    async def _find_unmet_conditions(self, path: str, kind: str = "Condition") -> list[str]:
+        """Return the unmet settings of a `kind`, Condition or Assert: all of them, if a reload erased their results."""
         with contextlib.suppress(BusError):
-            if not await self._property(path, "ConditionResult"):
+            if not await self._property(path, f"{kind}Result"):
                 results = {
                     f"{name}={'|' * triggers}{'!' * negated}{value}": result
-                    for name, triggers, negated, value, result in await self._property(path, "Conditions")
+                    for name, triggers, negated, value, result in await self._property(path, f"{kind}s")
                 }
                 return [condition for condition, result in results.items() if result < 0] or list(results)
         return []

@@ -20,7 +20,7 @@ from dbus_next.signature import Variant
 
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"
-KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped")
+KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped", "asserting")
 REQUIRES = {"sshd": ["killed.service"], "crashed": ["sshd.service"]}
 FAILED = {"killed": "signal", "crashed": "signal", "unconfigured": "resources"}
 
@@ -63,7 +63,11 @@ class FakeSystemd:
             paths = {"ConditionPathExists": "/opt/app", "ConditionFileIsExecutable": "/dev/null"}
             conditions = [[kind, False, False, path, 0] for kind, path in paths.items() if unit == "skipped"]
             return Message.new_method_return(message, "v", [Variant("a(sbbsi)", conditions)])
+        if name == "Asserts":
+            assertions = [["AssertPathExists", False, False, "/srv/ready", -1]]
+            return Message.new_method_return(message, "v", [Variant("a(sbbsi)", assertions)])
         values = {
+            "AssertResult": unit != "asserting",
             "ConditionResult": unit != "skipped",
             "ActiveState": self.states.get(unit, "inactive"),
             "LoadState": "masked" if unit == "masked" else "loaded" if unit in KNOWN else "not-found",
@@ -124,7 +128,9 @@ class FakeSystemd:
         if unit not in KNOWN:
             return Message.new_error(message, f"{SERVICE}.NoSuchUnit", "Unit not found.")
         return self.job(
-            message, unit, {"bad": "failed", "slow": "activating", "skipped": "inactive"}.get(unit, "active")
+            message,
+            unit,
+            {"bad": "failed", "slow": "activating", "skipped": "inactive", "asserting": "failed"}.get(unit, "active"),
         )
 
     do_restartunit = do_startunit
@@ -141,7 +147,7 @@ class FakeSystemd:
         path = f"/org/freedesktop/systemd1/job/{self.number}"
         self.states[unit] = state
         if state not in ("activating", "deactivating") and self.subscribed:
-            result = "failed" if state == "failed" else "done"
+            result = "assert" if unit == "asserting" else "failed" if state == "failed" else "done"
             body = [self.number, path, f"{unit}.service", result]
             signal = Message.new_signal("/org/freedesktop/systemd1", MANAGER, "JobRemoved", "uoss", body)
             asyncio.get_running_loop().call_soon(self.bus.send, signal)

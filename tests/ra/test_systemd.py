@@ -142,6 +142,7 @@ async def test_a_failed_dependency_or_condition_is_named(agents: SystemdClass):
     result = await agents.run(AgentJob(AgentId("systemd", "", "sshd"), "sshd", "monitor", 60, interval=10))
     assert result.rc == 7 and "requires killed.service" in result.reason
     assert "ConditionPathExists=/opt/app" in (await agents.run(job("skipped", "start"))).reason
+    assert "AssertPathExists=/srv/ready" in (await agents.run(job("asserting", "start"))).reason
 
 
 @needs_bus

@@ -187,6 +187,15 @@ def find_local_name(conf: str) -> str:
     return owners[0] if len(owners) == 1 else ""  # with ip_nonlocal_bind, every address seems local
 
 
+def read_local_node_name(settings: NodeSettings | None = None) -> str:
+    """Return the local node's name, or the short host name if corosync.conf is unreadable or does not list it."""
+    settings = settings or NodeSettings()
+    try:
+        return settings.name or find_local_name(read_text(settings.corosync_conf)) or local_hostname()
+    except (OSError, HashellError):
+        return local_hostname()
+
+
 def this_host(settings: NodeSettings | None = None) -> Host:
     return Host(local_hostname(), settings or NodeSettings(), local=True)
 

@@ -74,11 +74,11 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
 
 def _isolate_host(session: Session) -> None:
     """Isolate this host from the other nodes for a while. The routes are restored even if this process exits."""
-    from hashell.client.hosts import local_hostname
+    from hashell.client.hosts import read_local_node_name
 
-    text = read_local_conf(NodeSettings())
+    text, here = read_local_conf(NodeSettings()), read_local_node_name()
     links = text.links().values() if text is not None else []
-    others = [address for of_link in links for name, address in of_link.items() if name != local_hostname()]
+    others = [address for of_link in links for name, address in of_link.items() if name != here]
     if not others:
         raise failed("this host has no peer nodes", "cluster status", reason="not-in-cluster")
     ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]

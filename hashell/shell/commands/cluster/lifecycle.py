@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.api.waiting import take_baseline, wait_for_startup, wait_for_transition
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import all_hosts, chosen_hosts, local_hostname, read_local_conf
+from hashell.client.hosts import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
 from hashell.client.remotenode import own_remote_node
 from hashell.client.source import LiveSource, is_running
 from hashell.client.voter import nodes_to_ask
@@ -222,7 +222,7 @@ def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list
     """
     _warn_of_unstored_changes(session)
     every = ALL in names or (cluster is not None and not names)
-    return every or confirm_stop(session, names or [local_hostname()])
+    return every or confirm_stop(session, names or [read_local_node_name()])
 
 
 def stop(session: Session, words: Arguments) -> ExitCode:

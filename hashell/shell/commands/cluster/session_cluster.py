@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.api.waiting import wait_for_startup
 from hashell.client.cluster import Cluster
-from hashell.client.hosts import local_hostname
+from hashell.client.hosts import read_local_node_name
 from hashell.grammar.edit.apply import Mode
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -49,7 +49,8 @@ class SessionCluster:
             board = self._session.board()
         except HashellError:
             return False
-        return board.have_quorum and any(n.name == local_hostname() and n.healthy for n in board.nodes)
+        here = read_local_node_name()
+        return board.have_quorum and any(n.name == here and n.healthy for n in board.nodes)
 
     def node_state(self, name: str) -> str:
         return next((node.state for node in self._session.board().nodes if node.name == name), "unknown")

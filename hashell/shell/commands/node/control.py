@@ -44,6 +44,11 @@ def _target_nodes(session: Session, words: Arguments) -> list[str]:
     for name in (here, here.split(".")[0]):
         if name in known:
             return [name]
+    if not session.options.node:
+        from hashell.client.hosts import read_local_node_name
+
+        if (name := read_local_node_name()) in known:
+            return [name]
     raise failed(
         "missing node name: this host is not a cluster node", f"nodes: {' '.join(known)}", reason="missing-argument"
     )

@@ -36,7 +36,8 @@ def inspect_subject(context: Context, subject: str) -> list[Check]:
     elif any(base_name(each.resource) in resources and not each.refused for each in context.board.failures):
         return []
     else:
-        tops = (top for top in context.working_set.resources if any(base_name(p.id) == subject for p in top.walk()))
+        tops = [top for top in context.working_set.resources if any(base_name(p.id) == subject for p in top.walk())]
+        resources = resources.union(*(members(context.cib, top.id) for top in tops))  # a group fails over as a whole
         active = context.board.places(subject)
         allowed = {node for top in tops for node in context.eligible.get(top.id, ())} | active.keys()
         nodes = sorted(allowed.intersection(online), key=lambda node: (node not in active, node))[:_MAX_HOSTS]

@@ -167,10 +167,13 @@ def test_managed_file_system(
 
 
 def test_latent_faults_are_limited_to_the_subject(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
-    resources = "primitive web Dummy params config=/no/web.conf\nprimitive db Dummy\ngroup site web\n"
+    resources = (
+        "primitive web Dummy params config=/no/web.conf\nprimitive db Dummy\nprimitive ip Dummy\ngroup site web ip\n"
+    )
     context = pretend_live(settle(f"{resources}location off site -inf: node3"))
     monkeypatch.setattr(context, "connect", lambda names, _: dict.fromkeys(names, HOST))
-    for subject, nodes in (("site", {"node1", "node2"}), ("node2", {"node2"}), ("db", set()), ("nosuch", set())):
+    both = {"node1", "node2"}
+    for subject, nodes in (("site", both), ("ip", both), ("node2", {"node2"}), ("db", set()), ("nosuch", set())):
         assert {check.node for check in inspect_subject(context, subject) if check.id == "files"} == nodes
 
 

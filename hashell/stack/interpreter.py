@@ -41,6 +41,7 @@ def install_command(package: str) -> str:
     from importlib.util import find_spec
 
     here = os.path.relpath(sys.executable)
-    python = sys.executable if here.startswith(os.pardir) else here
+    # Services run in /, and their logs are read from other directories.
+    python = sys.executable if here.startswith(os.pardir) or os.getcwd() == os.sep else here
     pip = f"{shlex.quote(python)} -m pip install"
     return f"{pip if find_spec('pip') else f'uv pip install --python {shlex.quote(python)}'} {package}"

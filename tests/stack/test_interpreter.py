@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.interpreter import HOME, python_command, sanitize_path, with_hashell_pythonpath
+from hashell.stack.interpreter import HOME, install_command, python_command, sanitize_path, with_hashell_pythonpath
 
 SOURCES = Path(HOME) / "hashell"
 #: Modules that nothing has loaded before our code does, in the command line, a daemon or an agent.
@@ -90,3 +90,8 @@ def test_programs_are_not_looked_for_in_the_current_folder() -> None:
     environment = {"PATH": ":/usr/bin:.:bin:/bin:"}
     sanitize_path(environment)
     assert environment["PATH"] == "/usr/bin:/bin"
+
+
+def test_install_command_of_a_service_has_an_absolute_path(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir("/")
+    assert sys.executable in install_command("aiohttp")

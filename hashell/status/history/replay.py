@@ -6,7 +6,9 @@ import os
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
+from hashell.client.hosts import local_hostname, read_local_node_name
 from hashell.client.source import FileSource, Source, embedded_dir, embedded_nodes
+from hashell.lightclass import replace
 from hashell.model.values.scalars import integer
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.history.logtext import nearest_lines
@@ -55,6 +57,8 @@ def replay_of(source: Source) -> Replay:
     if settings.embedded:
         base = settings.state_dir.parent.parent
         nodes = embedded_nodes(base) or embedded_nodes(embedded_dir(os.environ)) or [settings]
+    elif (name := read_local_node_name(settings)) != local_hostname():  # the logs contain the host name
+        return Replay(replace(records_in_place([replace(settings, name=name)]), node_names=frozenset({name})))
     return Replay(records_in_place(nodes))
 
 

@@ -147,9 +147,9 @@ class Demo:
             raise HashellError(ScriptFailed(script=self._script.name, said=said.strip()))
 
     def has_address(self, address: str) -> bool:
-        """Claim an address through the IPaddr2 agent. Return False if another local cluster holds it.
+        """Try to reserve a virtual IP for the demo. Return False if another cluster on this host holds it.
 
-        Otherwise the demo would mistake that cluster's page for its own.
+        The demo would otherwise mistake that cluster's web page for its own. The IPaddr2 agent makes the reservation.
         """
         node = self._nodes.names[0]
         environ = {
@@ -271,7 +271,7 @@ class Demo:
 
     @contextlib.asynccontextmanager
     async def cluster(self, avoid: str = "") -> AsyncIterator[Cluster]:
-        """Connect to a running node other than `avoid`."""
+        """Connect to any running demo node, optionally excluding one, for the duration of a `with` block."""
         last: HashellError | None = None
         for name in self._nodes.names:
             if name == avoid or not self._nodes.node_running(name):

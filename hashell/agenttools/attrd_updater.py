@@ -62,9 +62,10 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 async def set_from_stdin(settings: NodeSettings, words: list[str]) -> int:
-    """Set the attributes in `NAME VALUE` lines on standard input, with one dampening, to save a process per attribute.
+    """Set several transient node attributes from `NAME VALUE` lines on standard input; return the exit code.
 
-    Returns the exit code. Raises IpcError or TimeoutError if the attribute manager is unavailable.
+    This avoids one process per attribute. All share one dampening delay. Raises IpcError or TimeoutError if the
+    attribute manager is unavailable.
     """
     client = AttrdClient(settings, "attrd_updater")
     try:

@@ -15,7 +15,7 @@ SECTIONS = (*NODE_SECTIONS, "crm_config", "rsc_defaults", "op_defaults")
 
 
 class Scope(NamedTuple):
-    """A CIB section, narrowed to one node in NODE_SECTIONS, and optionally to one set."""
+    """The part of the CIB in which `crm_attribute` works: a section, and optionally a node and attribute set."""
 
     section: str
     node: Node | None
@@ -29,7 +29,7 @@ class Scope(NamedTuple):
         return "cluster_property_set" if self.section == "crm_config" else "meta_attributes"
 
     def build_xpath(self, name: str | None, pair_id: str | None) -> str:
-        """Return the XPath of the pairs with this name and id; None matches any."""
+        """Return the XPath of this scope's nvpairs with the given name and id; None matches any."""
         owner = f"/cib/configuration/{self.section}"
         if self.node and self.section == "status":
             owner = f"/cib/status/node_state{_predicate('id', self.node.id)}/transient_attributes"
@@ -39,7 +39,7 @@ class Scope(NamedTuple):
         return f"{owner}/{self.set_tag}{_predicate('id', self.set_id)}/{pair}"
 
     def build_addition(self, name: str, value: str, pair_id: str | None) -> etree._Element:
-        """Return a section that adds the pair, and its missing parents, when merged into the CIB."""
+        """Build the XML fragment that adds an nvpair and its missing parent elements when merged into the CIB."""
         section = owner = etree.Element(self.section)
         if self.node and self.section == "status":
             state = etree.SubElement(section, "node_state", id=self.node.id)

@@ -35,7 +35,7 @@ def _call_server(server: bytes) -> int | None:
 
 
 def _needs_own_process() -> bool:
-    """Return whether the server cannot stand in for this process.
+    """Return whether this tool call must run in its own process instead of in the tool server.
 
     The server gets only the three standard descriptors, so it cannot open the /dev/fd/63 of a process substitution.
     Agents find a daemonized crm_mon by its command line, and `crm_resource --restart` replaces its process.

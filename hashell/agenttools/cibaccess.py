@@ -22,7 +22,10 @@ from hashell.stack.wire.cib.client import CibClient, CibError
 
 
 def select_source(settings: NodeSettings) -> Source:
-    """Return the file named in the environment, or else this node. Unlike the shell, never another embedded node."""
+    """Return the CIB to use: the file that CIB_file or CIB_shadow names, or else the local node's live CIB.
+
+    Unlike the shell, the tools never fall back to another embedded node.
+    """
     return find_source() if os.environ.get("CIB_file") or os.environ.get("CIB_shadow") else LiveSource(settings)  # noqa: SIM112
 
 
@@ -88,7 +91,7 @@ async def find_all(cib: CibAccess, xpath: str) -> list[etree._Element]:
 
 
 async def query_all(cib: CibAccess) -> etree._Element:
-    """Return the whole CIB as a document of its own."""
+    """Query the whole CIB and return it as a standalone XML document."""
     found = await cib.call("cib_query")
     if found is None:
         raise CibError("cib_query", Rc.ENXIO)

@@ -117,7 +117,7 @@ def _apply_defaults(given: argparse.Namespace) -> None:
 
 
 async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
-    """Return the queried names and values; a change returns none."""
+    """Query, set or delete the requested attribute. Return the (name, value) pairs that a query finds."""
     live = isinstance(select_source(settings), LiveSource)
     by_name_only = given.name and not (given.id or given.set_name)
     if live and given.type == "status" and (given.command != "query" or by_name_only):
@@ -139,7 +139,10 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
 
 
 async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespace) -> Values:
-    """Query or change a transient attribute. Queries go here too, so that an agent reads what it has just written."""
+    """Query or change a transient node attribute through the attribute manager.
+
+    Queries bypass the CIB, so that an agent reads what it has just written.
+    """
     name, remote = attribute_target(given.node), False
     if name is not None:
         async with open_cib(settings, _TOOL) as cib:

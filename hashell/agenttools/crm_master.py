@@ -1,4 +1,7 @@
-"""`crm_master`: the older command for promotion scores. Unlike `crm_attribute --promotion`, it defaults to forever."""
+"""`crm_master`: the legacy command for setting promotion scores.
+
+Unlike with `crm_attribute --promotion`, the default lifetime of a score is `forever`.
+"""
 
 from __future__ import annotations
 

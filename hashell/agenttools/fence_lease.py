@@ -79,7 +79,10 @@ def read_options(words: Sequence[str], lines: Sequence[str]) -> dict[str, str]:
 
 
 def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
-    """Return why an expired lease is not enough to fence a node, or "". `covered`: the addresses in its filter."""
+    """Return why the expiry of a node's fencing lease is not enough to fence it, or "" if it is enough.
+
+    covered: the virtual IPs that the expired lease blocks.
+    """
     state = cib.find(f"status/node_state[@id='{node}']")
     if state is None:
         return "the cluster does not know what it ran"
@@ -112,13 +115,16 @@ def _may_run(resource: etree._Element) -> bool:
 
 
 def _is_covered(parameters: Attributes, covered: Collection[str]) -> bool:
-    """Return whether the lease filter knows every address that these parameters can configure."""
+    """Return whether the fencing lease covers every IP address that a resource's parameters can configure."""
     addresses = [value.partition("/")[0] for name in ADDRESSES.values() for value in parameters.possible(name)]
     return bool(addresses) and all(address in covered for address in addresses)
 
 
 async def wait_for_lease_expiry(settings: NodeSettings, node: int, patience: float) -> bool:
-    """Return whether the membership daemon reports the node's lease as expired within `patience` seconds."""
+    """Wait until the membership daemon reports a node's fencing lease as expired. Return False on timeout.
+
+    patience: the timeout in seconds.
+    """
     end = time.monotonic() + patience
     key = f"runtime.lease.silent.{node}"
     while (await read_map(settings, (key,))).get(key) != 1:
@@ -129,7 +135,7 @@ async def wait_for_lease_expiry(settings: NodeSettings, node: int, patience: flo
 
 
 async def fence(settings: NodeSettings, name: str, patience: float) -> str:
-    """Return "" once the node can be considered off, or else the reason why it cannot."""
+    """Fence a node by waiting for its fencing lease to expire. Return "" on success, or the failure reason."""
     nodes = await node_list(settings)
     node = next((number for number, listed in nodes.items() if name in (listed.name, *listed.addresses)), None)
     if node is None:

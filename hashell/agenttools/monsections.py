@@ -15,7 +15,10 @@ SECTIONS = (*_ON_BY_DEFAULT, *_OPTIONAL, "fencing")
 
 
 def select_sections(display: Display, choices: Iterable[tuple[bool, str]], *, one_node: bool) -> Display:
-    """Apply comma-separated lists of sections to include (True) or exclude (False), in order. Raises ToolError."""
+    """Return the display settings that result from crm_mon's --include and --exclude options, in order.
+
+    Raises ToolError for an unsupported section or combination.
+    """
     shown = dict.fromkeys(_ON_BY_DEFAULT, True) | {name: getattr(display, name) for name in _OPTIONAL}
     for include, names in choices:
         for name in names.split(","):

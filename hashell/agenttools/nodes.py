@@ -61,7 +61,10 @@ def require_node(cib: etree._Element, name: str) -> Node:
 
 
 async def query_node(cib: CibAccess, name: str) -> Node:
-    """Return the node with this name, reading the whole CIB only if it has no entry. Raises ToolError."""
+    """Look up a node by name in the CIB. Raises ToolError if it is unknown.
+
+    The whole CIB is read only if the `<nodes>` section does not list the node.
+    """
     entries = await find_all(cib, "/cib/configuration/nodes/node")
     return match_node(map(_read_entry, entries), name) or require_node(await query_all(cib), name)
 

@@ -56,7 +56,10 @@ class Options(argparse.ArgumentParser):
         return given
 
     def _join_values(self, words: Iterable[str]) -> Iterator[str]:
-        """Yield each option and its value as one word, because argparse takes the score -INFINITY for an option."""
+        """Yield the command-line arguments with each `--option value` pair joined as `--option=value`.
+
+        argparse would otherwise mistake a score such as -INFINITY for an option.
+        """
         rest = iter(words)
         for word in rest:
             while word[2:] and word[1] != "-" and self._is_switch(word[:2]):
@@ -74,7 +77,7 @@ class Options(argparse.ArgumentParser):
         raise SystemExit(int(ExitCode.USAGE))
 
     def refer(self, *names: str, to: str) -> None:
-        """Name the shell command `to` in the error for these unsupported options."""
+        """Register the hashell command to suggest when the user passes one of these unsupported options."""
         self._alternatives.update(dict.fromkeys(names, to))
 
     def switch(self, *names: str, text: str) -> None:
@@ -87,7 +90,10 @@ class Options(argparse.ArgumentParser):
         self._value_options.update(dict.fromkeys(names, max(names, key=len)))
 
     def command(self, *names: str, text: str, operand: str = "") -> None:
-        """Add an option that sets `command` to its first long name and `operand` to its value. The last one wins."""
+        """Add an option that selects the tool's operation, such as `--query`. If several are given, the last wins.
+
+        Its first long name is stored as `command` in the parsed options, and its value as `operand`.
+        """
         name = next((name for name in names if name.startswith("--")), names[0]).lstrip("-")
         common: dict[str, Any] = {"action": _SelectCommand, "const": name, "dest": "command"}
         if operand:

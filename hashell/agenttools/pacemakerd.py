@@ -1,6 +1,7 @@
-"""`pacemakerd --version`. Without it, agents take `uname -n` for the node name instead of asking `crm_node`.
+"""A stub of `pacemakerd` that supports `--version`, which resource agents use to detect Pacemaker.
 
-`--features` must keep failing: set-up and migration use it to detect the real Pacemaker on other hosts.
+Without it, agents take `uname -n` for the node name instead of asking `crm_node`. `--features` must keep failing:
+set-up and migration use it to detect the real Pacemaker on other hosts.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 async def _confirm(settings: NodeSettings, name: str) -> None:
-    """Confirm a fencing with the safety check of `node clearstate`: a node that is still online is refused."""
+    """Manually confirm that a node is down. Like `node clearstate`, refuse if it is still online."""
     cluster = await open_cluster(LiveSource(settings))
 
     async def read_state() -> str:

@@ -16,9 +16,10 @@ from hashell.model.schema.elements import find_element_errors
 
 
 def find_new_violations(cib: etree._Element, request: CibRequest) -> list[str]:
-    """Describe the schema violations that a request would add. Existing ones must not block a repair or a handler.
+    """Return a message for each schema violation that a request would add to the CIB.
 
-    A request that fails for another reason is left to the CIB manager, because ACLs may hide parts of `cib`.
+    Existing violations are ignored, so that they do not block a repair or a handler script. A request that fails for
+    another reason is left to the CIB manager, because ACLs may hide parts of `cib`.
     """
     outcome = perform(cib, request, RequestContext(now_text=""))
     if outcome.rc != Rc.OK or not (violations := _list_violations(outcome.document)):

@@ -17,7 +17,10 @@ from hashell.stack.localfiles import read_file
 
 
 def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode) -> etree._Element:
-    """Parse `text`, else `file`, else standard input. Raises ToolError with `code`."""
+    """Parse XML from a string, a file or, if neither is given, standard input.
+
+    Raises ToolError with the given exit code if the input is unreadable or malformed.
+    """
     path = Path(file) if file is not None and file != "-" else None
     origin = "the command line" if text is not None else path or "standard input"
     try:

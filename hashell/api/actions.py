@@ -32,7 +32,10 @@ _GOALS = {"start": State.STARTED, "stop": State.STOPPED, "cleanup": State.CONFIG
 
 
 class ActionRequest:
-    """One of ACTIONS with its arguments. The constructor and every method may raise HashellError."""
+    """A request for an action on a resource or node, such as start, move or standby.
+
+    The constructor and every method may raise HashellError.
+    """
 
     def __init__(self, caller: Caller, verb: str, target: str, node: str) -> None:
         if verb not in ACTIONS:
@@ -79,7 +82,10 @@ class ActionRequest:
         return self._verb in ("stop", "move") and any(board.places(action.subject) for action in self._actions)
 
     def run(self, expect: str, wait: float) -> None:
-        """Carry the action out if its plan is the expected one, and wait up to `wait` seconds for its effect."""
+        """Run the action and wait up to `wait` seconds for it to take effect.
+
+        If the caller names an expected plan, the action is refused unless its plan is that one.
+        """
         caller, connection = self._caller, self._caller.connection
         caller.plan = self.plan()
         authorize(caller.plan, DISRUPTIONS, expect)

@@ -63,7 +63,10 @@ class Caller(Context):
         return messages
 
     def begin(self) -> None:
-        """Begin a call. A lost connection is reopened, because its copy of the CIB is stale. Raises HashellError."""
+        """Prepare for a new API call, reconnecting to the cluster if necessary. Raises HashellError.
+
+        The cached CIB of a lost connection would be stale.
+        """
         self.messages, self.plan, self.is_committed = [], None, False
         self._change_count = self.connection.change_count
         if self.connection.opened is not None:
@@ -92,7 +95,7 @@ class Caller(Context):
 
     @contextmanager
     def changing(self, purpose: str) -> Iterator[None]:
-        """Wrap a call that changes the cluster. An error after the first change becomes Incomplete."""
+        """Wrap an API call that changes the cluster, raising Incomplete if it fails after making a change."""
         if self.read_only:
             raise deny(f"cannot run {purpose}: this connection is read-only")
         self.connection.purpose = purpose
@@ -118,7 +121,10 @@ class Caller(Context):
         )
 
     def wait(self, baseline: Baseline | None, seconds: float, goals: Sequence[Goal]) -> None:
-        """Wait until the cluster has reached the goals, unless `seconds` is 0. Raises HashellError if it does not."""
+        """Wait until resources and nodes reach their requested states. Raises HashellError if they do not.
+
+        A timeout of 0 seconds skips the wait.
+        """
         if seconds and wait_for_transition(self, baseline, seconds, goals) is ExitCode.TIMEOUT:
             warning = self.messages.pop()
             raise with_exit_code(failed(warning.text(), warning.remedy(), reason="timed-out"), ExitCode.TIMEOUT)

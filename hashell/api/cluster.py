@@ -118,9 +118,9 @@ class Cluster:
         return convert_explanation(explanation, self._caller.take_messages())
 
     def events(self, *, timeout: float | None = None) -> Iterator[Event]:
-        """Return the events of the next `timeout` seconds, by default without end.
+        """Iterate over cluster events as they occur, for `timeout` seconds or by default indefinitely.
 
-        Events are differences between states, so a state that passes between two iterations is not reported.
+        Events are derived by comparing states, so a state that comes and goes between two iterations is not reported.
         """
         return follow_events(self._begin(), timeout)
 
@@ -177,21 +177,21 @@ class Cluster:
         return self._caller.build_result()
 
     def plan_action(self, action: str, target: str, node: str = "") -> Plan:
-        """Return the effects that one of ACTIONS would have on the resource or node `target`."""
+        """Predict the effects of an action, such as "stop" or "standby", on a resource or node."""
         return ActionRequest(self._begin(), action, target, node).plan()
 
     def run_action(self, action: str, target: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:
-        """Run one of ACTIONS by its name."""
+        """Run an action by name: start, stop, move, clear, cleanup, standby or online."""
         with self._caller.changing(f"{action} {target}".strip()):
             ActionRequest(self._caller, action, target, node).run(expect, wait)
         return self._caller.build_result()
 
     def start(self, resource: str, *, expect: str = "", wait: float = 0) -> Result:
-        """Start a resource, or those of a tag. Members that were stopped individually stay stopped."""
+        """Start a resource, or all resources with a tag. Members that were stopped individually stay stopped."""
         return self.run_action("start", resource, expect=expect, wait=wait)
 
     def stop(self, resource: str, *, expect: str = "", wait: float = 0) -> Result:
-        """Stop a resource, or those of a tag."""
+        """Stop a resource, or all resources with a tag."""
         return self.run_action("stop", resource, expect=expect, wait=wait)
 
     def move(self, resource: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:

@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 
 class Context(ABC):
-    """The first argument of the operations that the front ends share."""
+    """The cluster connection and message output used by operations that the shell and the API share."""
 
     connection: Connection
 

@@ -34,7 +34,7 @@ _ATTEMPTS = 10
 
 
 def check_disruption_names(allow: Collection[str]) -> None:
-    """Raise HashellError unless all names are in DISRUPTIONS."""
+    """Raise HashellError unless each name is a kind of disruption: restart, move, stop, demote or fence."""
     if unknown := sorted(set(allow) - DISRUPTIONS):
         error = failed(
             f"cannot allow '{unknown[0]}'", f"expected {', '.join(sorted(DISRUPTIONS))}", reason="invalid-value"
@@ -88,7 +88,10 @@ def _commit(caller: Caller, before: etree._Element, after: etree._Element) -> No
 
 
 def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, seconds: float) -> TextRequest:
-    """Stop the resources that will be deleted. Return the request, with a revision that includes this change."""
+    """Stop the resources that a request will delete, and return the updated request.
+
+    Stopping them changes the configuration, so the revision that the request expects is recomputed.
+    """
     stopping, baseline = build_stopping_cib(proposal.before, proposal.to_stop), take_baseline(caller)
     caller.note(f"stopping {' '.join(proposal.to_stop)} before the deletion")
     _commit(caller, proposal.before, stopping)
@@ -100,7 +103,10 @@ def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, se
 
 
 def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> None:
-    """Raise HashellError if the remaining plan makes other changes or, with `is_exact`, disrupts other resources."""
+    """Raise HashellError if a recomputed plan contains changes that the approved plan did not.
+
+    is_exact: also reject resource disruptions that the approved plan did not contain.
+    """
     old, new = (
         {(step.disruption, step.resource) for step in plan.steps if step.disruption} for plan in (approved, remaining)
     )

@@ -35,7 +35,7 @@ def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Mess
 
 
 def convert_board(board: Board) -> results.Status:
-    """Return the status that a board shows."""
+    """Convert the internal cluster status to the API's `Status` result."""
     if board.partial:
         board = _mark_absences_unknown(board)
     return results.Status(
@@ -108,7 +108,10 @@ def convert_report(report: Report) -> results.Health:
 
 
 def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic] = ()) -> results.Explanation:
-    """Return the public form of an explanation, whose lines begin with the warnings."""
+    """Convert the explanation of a resource's or node's state to an API result, with secrets masked.
+
+    Any warnings are prepended to its text.
+    """
     answers = tuple(
         results.Answer(
             each.question, mask_text(each.text), _convert_causes(each.causes), tuple(map(mask_text, each.output))

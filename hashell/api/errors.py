@@ -9,7 +9,10 @@ from hashell.model.exit_codes import ExitCode
 
 
 class Refused(HashellError):
-    """Nothing was changed, because `allow` or `expect` does not cover `plan`."""
+    """The error for a request whose plan is not the expected one, or causes a disruption that was not allowed.
+
+    Nothing was changed. `plan` holds the refused plan.
+    """
 
     def __init__(self, cause: HashellError, plan: Plan) -> None:
         super().__init__(*cause.diagnostics, exit_code=ExitCode.REFUSED)

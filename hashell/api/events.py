@@ -21,7 +21,10 @@ _POLL_SECONDS = 1.0
 
 
 def follow_events(context: Context, timeout: float | None) -> Iterator[Event]:
-    """Return the events from this call on, not only from the first iteration. Both may raise HashellError."""
+    """Return an iterator over the cluster's events from now until the timeout.
+
+    The initial state is read immediately, not at the first iteration. The call and the iterator may raise HashellError.
+    """
     if context.is_file:
         raise HashellError(NeedsLiveCluster(what="following events"))
     deadline = math.inf if timeout is None else time.monotonic() + timeout

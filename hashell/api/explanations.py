@@ -60,7 +60,10 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
 
 
 def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set[str]:
-    """Report why nodes cannot join, and whether wait_for_all applies. Return the nodes that run but cannot join."""
+    """Warn about absent nodes, and return the names of those that are running but cannot join the cluster.
+
+    Also warn if quorum is withheld because of Corosync's wait_for_all option.
+    """
     source = context.cluster().source
     membership = context.run(read_membership(source))
     excluded = context.run(read_excluded_nodes(source))

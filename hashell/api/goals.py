@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class State(Enum):
-    """What a command requests for a resource or node."""
+    """A target state that a command can request for a resource or node, such as started or standby."""
 
     CONFIGURED = auto()  #: running or stopped as its configuration specifies, unless it is unmanaged
     STARTED = auto()
@@ -30,7 +30,10 @@ class State(Enum):
 
 
 class Goal(NamedTuple):
-    """A requested state of the resource or node `name`. `node` belongs to ON_NODE and OFF_NODE."""
+    """A state that a resource or node is expected to reach after a command.
+
+    node: for the states ON_NODE and OFF_NODE, the node that the resource should reach or leave.
+    """
 
     name: str
     state: State
@@ -46,7 +49,7 @@ class UnmetGoal(NamedTuple):
 
 
 def derive_goals(before: _Element, after: _Element) -> list[Goal]:
-    """Return a goal for each resource whose own definition is new or differs between two CIBs."""
+    """Return the target state to wait for, for each resource that a CIB change adds or modifies."""
     old = _read_definitions(before)
     return [Goal(name, State.CONFIGURED) for name, new in _read_definitions(after).items() if new != old.get(name)]
 
@@ -68,7 +71,10 @@ def _read_definitions(cib: _Element) -> dict[str, object]:
 
 
 def find_unmet_goals(cib: Cib, board: Board, goals: Iterable[Goal]) -> list[UnmetGoal]:
-    """Return the goals that the board does not show as reached. A board that ACLs restrict proves nothing."""
+    """Return the requested resource and node states that the cluster has not reached.
+
+    The result is empty if ACLs hide part of the cluster status, because nothing can be concluded then.
+    """
     if board.partial:
         return []
     trees = _index_subtrees(board)
@@ -89,7 +95,7 @@ def find_unmet_goals(cib: Cib, board: Board, goals: Iterable[Goal]) -> list[Unme
 
 
 def _index_subtrees(board: Board) -> dict[str, list[ResourceView]]:
-    """Map each resource id to the views of its instances and of everything inside them."""
+    """Map each resource id to the status entries of its instances and all their descendants."""
     trees: dict[str, list[ResourceView]] = {}
     path: list[str] = []
     for view in board.resources:

@@ -17,7 +17,7 @@ from hashell.status.resource_move import Move
 
 
 class MoveRequest(NamedTuple):
-    """A move from the nodes `origins` to `node`, or to any other node if that is empty."""
+    """A request to move a resource off its current nodes, either to a given node or to any other."""
 
     resource: str
     node: str
@@ -33,7 +33,7 @@ class MoveRequest(NamedTuple):
 
     @property
     def goals(self) -> list[Goal]:
-        """The states that show that the move has succeeded."""
+        """The resource placement to wait for after the move: on the target node, or off the original one."""
         if self.origins and self.node:
             return [Goal(self.resource, State.ON_NODE, self.node)]
         if len(self.origins) == 1 and not self.is_promoted:
@@ -53,9 +53,10 @@ class MoveRequest(NamedTuple):
 def prepare_move(
     context: Context, name: str, node: str, lifetime: str = "", *, force: bool = False, keep: bool = False
 ) -> MoveRequest:
-    """Return the request to move a resource from its present nodes. Raises HashellError if it is pointless or unclear.
+    """Validate a resource move and return it as a MoveRequest.
 
-    keep: the constraint is meant to stay, so the resource may be on the node already.
+    Raises HashellError if the move would have no effect or is ambiguous. keep: the constraint is meant to stay, so the
+    resource may be on the target node already.
     """
     cib = context.cib()
     cib.resource(name)

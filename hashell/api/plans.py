@@ -23,14 +23,17 @@ _REVIEW = "review-required"
 
 
 class Risk(Warned):
-    """A warning that blocks a plan unless the caller names the plan's id."""
+    """A warning about a risky change, which the caller must accept by passing the id of the reviewed plan."""
 
     def stable_reason(self) -> str:
         return _REVIEW
 
 
 def list_changes(before: Configuration, after: Configuration) -> list[Change]:
-    """Return the objects that differ, as masked statements. A change of a member does not count for its container."""
+    """Return the objects that differ between two configurations, as crm statements with secrets masked.
+
+    A group or clone does not count as changed just because a member did.
+    """
     old, new = index_objects(before), index_objects(after)
     keys = [
         key
@@ -63,7 +66,10 @@ def list_changes(before: Configuration, after: Configuration) -> list[Change]:
 
 
 def summarize_changes(changes: Iterable[Change]) -> list[tuple[str, ...]]:
-    """Return the changes in a comparable form, which stopping a resource before its deletion does not affect."""
+    """Return configuration changes as sorted tuples, for comparing two plans.
+
+    The old text of a deleted object is omitted, because stopping a resource before its deletion alters that text.
+    """
     return sorted(
         (each.kind, each.id, each.action, "" if each.action == "delete" else each.before, each.after)
         for each in changes
@@ -96,7 +102,7 @@ def build_plan(
 
 
 def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: bool = False) -> None:
-    """Raise Refused unless the plan is the expected one and all its disruptions are allowed.
+    """Raise Refused if a plan differs from the one the caller reviewed, or has unapproved disruptions or risks.
 
     An empty plan always passes, so that a request can be repeated after its reply was lost.
     """

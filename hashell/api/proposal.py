@@ -42,7 +42,10 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class TextRequest:
-    """Configuration text by file name. With a `revision`, it is an edited version of the whole configuration."""
+    """A request to apply configuration text, given as a mapping from file name to content.
+
+    If `revision` is set, the text is an edited copy of the whole configuration at that revision.
+    """
 
     files: Mapping[str, str]
     revision: str | None = None
@@ -53,7 +56,7 @@ class TextRequest:
 
 @dataclass(frozen=True)
 class Proposal:
-    """A plan with the data to carry it out."""
+    """A planned configuration change, with the old and new CIB, secrets to deliver and resources to stop."""
 
     plan: Plan
     before: Element
@@ -64,7 +67,7 @@ class Proposal:
 
 
 def propose(caller: Caller, request: TextRequest) -> Proposal:
-    """Compare a request with the current configuration. Raises HashellError."""
+    """Compute the target CIB and the plan for a configuration request without applying it. Raises HashellError."""
     workspace = Workspace(caller.connection, caller)
     before, is_local = workspace.config.root, caller.connection.is_local
     if caller.is_restricted():
@@ -115,7 +118,10 @@ def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Stat
 
 
 def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Statement], *, force: bool) -> None:
-    """Run the checks of a commit, and locate each finding at its statement. Raises HashellError for errors."""
+    """Validate a proposed configuration, reporting each problem with the position of its statement.
+
+    Raises HashellError if there are errors.
+    """
     refused, found = workspace.faults()
     places = {each.id: each.place for each in statements if each.id}
     found = [each.copy_with(place=each.place or places.get(getattr(each, "owner", ""))) for each in found]
@@ -129,10 +135,11 @@ def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Stateme
 
 
 def _predict(caller: Caller, before: Element, after: Element, changed: set[str]) -> tuple[list[Step], list[str]]:
-    """Return the steps of a change and the resources to stop first, and report its risks.
+    """Predict the cluster actions that a configuration change causes, and warn about its risks.
 
-    A deleted resource loses its ordering constraints and stop timeout, so it is stopped under the old configuration.
-    Fence devices are not: a failed stop may need them.
+    Return the actions and the resources to stop first. A deleted resource loses its ordering constraints and stop
+    timeout, so it is stopped under the old configuration. Fence devices are exempt, because a failed stop may need
+    them.
     """
     spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
     deleted = [
@@ -178,7 +185,10 @@ def _select_active(board: Board, names: Sequence[str]) -> list[str]:
 
 
 def build_stopping_cib(cib: Element, names: Sequence[str]) -> Element:
-    """Return a copy of the CIB that stops these resources. Their containers may remain, and are left unchanged."""
+    """Return a copy of the CIB with target-role=Stopped set on the named resources.
+
+    Their parent groups and clones are left unchanged, because those may outlive the deletion.
+    """
     stopping = Cib(deepcopy(cib))
     for name in names:
         set_parameter(stopping, name, "target-role", "Stopped", tag="meta_attributes")

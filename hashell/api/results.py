@@ -109,7 +109,7 @@ class Health:
 
 @dataclass(frozen=True)
 class Cause:
-    """One reason for a state, with its own reasons."""
+    """One reason for a resource's or node's state, with its underlying causes and a remedy."""
 
     kind: str
     text: str
@@ -121,7 +121,7 @@ class Cause:
 
 @dataclass(frozen=True)
 class Answer:
-    """One statement about a resource or node."""
+    """The answer to one question about a resource's or node's state, with its causes."""
 
     question: str
     text: str
@@ -187,7 +187,10 @@ class Step:
 
 @dataclass(frozen=True)
 class Kept:
-    """A setting made at run time that `apply` preserves. `name` is empty for a whole constraint."""
+    """A run-time setting or constraint that `apply` preserved although the configuration files omit it.
+
+    `name` is empty for a constraint.
+    """
 
     id: str
     name: str

@@ -49,7 +49,7 @@ def read_secret_directory(directory: Path, cib: Element, resources: Collection[s
 
 
 def require_readable_value(context: Context, value: str) -> None:
-    """Raise HashellError if a node may run Pacemaker, and that would truncate the value."""
+    """Raise HashellError if Pacemaker would truncate a secret value and some node may be running Pacemaker."""
     cluster = context.cluster()
     if not is_portable(value) and not all(context.run(cluster.is_ours(n)) for n in context.cib().member_names()):
         raise failed(
@@ -60,10 +60,11 @@ def require_readable_value(context: Context, value: str) -> None:
 
 
 class SecretSync:
-    """The secret files to write so that the nodes have `values` and all that the CIB `after` newly requires.
+    """Plans and writes the secret files that the nodes need for a configuration change.
 
-    The constructor reads the nodes, removes from `after` the bans that the delivery makes obsolete, and raises
-    HashellError if a node could be left without a current value.
+    These are the supplied values, and any secrets that the new CIB starts to require. The constructor reads the nodes'
+    files, removes from the new CIB the bans that the delivery makes obsolete, and raises HashellError if a node could
+    be left without a current value.
     """
 
     def __init__(self, context: Context, before: Element, after: Element, values: dict[Secret, str]) -> None:
@@ -119,7 +120,7 @@ class SecretSync:
             require_readable_value(self._context, value)
 
     def deliver(self, commit: Callable[[], None]) -> None:
-        """Write the files, then call `commit`. If either fails, restore the former files."""
+        """Write the secret files on the nodes, then call `commit`. If either fails, restore the former files."""
         if self._update is None or not self.changes:
             commit()
             return

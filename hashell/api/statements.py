@@ -51,7 +51,10 @@ def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
 
 
 def refuse_secret_values(statements: Sequence[Statement]) -> None:
-    """Raise HashellError for an unmasked secret, because the plan would show whether it equals the stored one."""
+    """Raise HashellError if the statements contain a secret in clear text.
+
+    The plan would otherwise reveal to a read-only user whether a guess equals the stored secret.
+    """
     for statement in statements:
         for element in statement.element.iter(etree.Element):
             if any(mask_attribute(element, name) != value for name, value in attributes(element)):
@@ -61,7 +64,10 @@ def refuse_secret_values(statements: Sequence[Statement]) -> None:
 
 
 def refuse_secret_aliases(before: etree._Element, after: etree._Element) -> None:
-    """Raise HashellError for a new reference that gives a secret another name, under which messages would quote it."""
+    """Raise HashellError if a change adds an id-ref that exposes a secret under a non-secret parameter name.
+
+    Messages would show the value unmasked under that name.
+    """
     secrets = {pair.get("id") for pair in after.iter("nvpair") if mask_attribute(pair) != pair.get("value", "")}
     old, new = (
         {(p.get("id-ref"), p.get("name", "")) for p in cib.iterfind(".//nvpair[@id-ref][@name]")}

@@ -28,7 +28,10 @@ _DISRUPTION_BY_KIND = {
 
 
 def predict_steps(context: Context, before: Element, after: Element) -> list[Step]:
-    """Return the actions that the CIB `after` causes and `before` does not. Raises HashellError."""
+    """Return the actions that the cluster would take because of a CIB change. Raises HashellError.
+
+    Actions that it would also take without the change are omitted.
+    """
     expired = () if context.is_file else context.run(read_expired_leases(context.cluster().source, before))
     forecast = forecast_of(after, expired)
     if forecast.problem:
@@ -57,7 +60,10 @@ def _convert_plan(plan: Plan, devices: set[str]) -> Iterator[Step]:
 
 
 def join_transitions(first: Sequence[Step], second: Sequence[Step]) -> list[Step]:
-    """Concatenate the steps of two transitions. A stop that a start follows counts as a restart or move."""
+    """Concatenate the actions of two consecutive transitions.
+
+    A stop in the first is classified as a restart or move if the second starts the resource again.
+    """
     steps = []
     for step in first:
         nodes = [

@@ -38,7 +38,7 @@ _STATES = {
 
 
 class Baseline(NamedTuple):
-    """The cluster before a change."""
+    """The CIB and cluster status before a change, kept for detecting new failures afterwards."""
 
     cib: Cib
     board: Board
@@ -101,7 +101,7 @@ def wait_for_transition(
 
 
 def _is_outdated(context: Context, cib: Cib) -> bool:
-    """Return whether the CIB manager has updates that this client's subscription has not applied to `cib` yet."""
+    """Return whether this client's copy of the CIB is older than the CIB manager's."""
     return CibVersion.of(cib.root) < CibVersion.of(context.run(context.cluster().newest()))
 
 
@@ -119,9 +119,10 @@ def _refuse_stalled_transition(cib: Cib) -> None:
 
 
 def _refuse_new_fencing(context: Context, before: Board, after: Board) -> None:
-    """Raise HashellError if a failure since `before` got a node fenced, even though the resource is now stopped.
+    """Raise HashellError if a failure during the command caused a node to be fenced.
 
-    Fencing without a preceding failure, such as of a node that never joined, is not the command's fault.
+    This applies even if the resource is now stopped. Fencing without a preceding failure, such as of a node that never
+    joined, is not the command's fault.
     """
     known = {(event.target, event.state, event.when) for event in before.fencing}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]

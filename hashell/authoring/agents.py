@@ -36,13 +36,19 @@ class _CacheEntry:
     when: float
 
     def holds(self, stamp: object) -> bool:
-        """Return whether the entry is still valid. Failed lookups expire, because a fix may not change a local file."""
+        """Return whether this cached agent lookup is still valid.
+
+        Failed lookups expire after a while, because a fix may not change the local agent file.
+        """
         good = self.info is not None and not self.info.fault and not self.info.recorded
         return stamp == self.stamp and (good or time.monotonic() - self.when < _ABSENT_SECONDS)
 
 
 class ClusterAgents:
-    """The AgentDirectory of one cluster. Metadata is cached until the agent may have changed."""
+    """Looks up the resource and fence agents available to a cluster, and their metadata.
+
+    Metadata is cached until the agent may have changed.
+    """
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -65,7 +71,10 @@ class ClusterAgents:
         return self._registry
 
     def _settings(self) -> NodeSettings:
-        """Return the settings of the node that commands would connect to, or of a stopped embedded cluster."""
+        """Return the node settings used to locate agents: those of the node that commands would connect to.
+
+        If no node is running, those of a stopped embedded cluster are used if there is one.
+        """
         from hashell.client.source import LiveSource, embedded_nodes, find_source, is_running
         from hashell.settings import NodeSettings, embedded_dir
 
@@ -158,7 +167,10 @@ class ClusterAgents:
         return networks.owner_of(address) if networks is not None else ""
 
     def has_file(self, path: str, runs: bool = False) -> bool | None:
-        """Return whether any node has the path (as a program, with `runs`), or None if unknown."""
+        """Return whether a path exists on any cluster node, or None if unknown.
+
+        runs: the file must also be executable.
+        """
         if not self._may_inspect_hosts():
             return None
         if self._files is None:
@@ -187,7 +199,7 @@ class ClusterAgents:
         return here + [f"{standard}:{agent}" for standard in ("stonith", "systemd") for agent in self.types(standard)]
 
     def are_all(self) -> bool:
-        """Return whether `names` is complete, which it is for a running cluster."""
+        """Return whether the list of installed agents is known to be complete, as it is for a running cluster."""
         return self._may_inspect_hosts()
 
     def _may_inspect_hosts(self) -> bool:
@@ -195,7 +207,7 @@ class ClusterAgents:
         return cluster is not None and cluster.live and not self._connection.is_local
 
     def _nodes(self) -> NodeAgents | None:
-        """Return the lookup for agents on other nodes, or None for a CIB file."""
+        """Return the helper that finds agents installed on other nodes, or None if nodes cannot be queried."""
         if self._others is None and self._may_inspect_hosts():
             from hashell.authoring.node_agents import NodeAgents
 

@@ -35,11 +35,14 @@ class Source(Protocol):
     def agents(self) -> AgentDirectory: ...
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Return the candidates of a kind such as `resources`, given the partial `word`. Never raises."""
+        """Return the completion candidates of a category such as `resources` for a partial word. Never raises."""
 
 
 def candidates_from_config(cib: Cib, name: str) -> list[Candidate] | None:
-    """Return the candidates of a kind, or None if that kind does not come from the configuration."""
+    """Return the completion candidates of a category such as `resources` from the CIB.
+
+    Return None if the CIB is not the source for that category.
+    """
     found = _KINDS.get(name)
     return found(cib) if found is not None else None
 
@@ -102,7 +105,10 @@ def _nodes(cib: Cib) -> list[Candidate]:
 
 
 def _members(cib: Cib) -> list[Candidate]:
-    """Return resource and node candidates. A remote node hides its connection resource of the same name."""
+    """Return all resources and nodes as completion candidates.
+
+    A remote node shares its name with its connection resource, and is listed only as a node.
+    """
     found = _objects(cib, "primitive", "group", "clone", "master", "bundle") + _nodes(cib)
     return list({candidate.text: candidate for candidate in found}.values())
 

@@ -48,7 +48,7 @@ class Reader(Protocol):
         """Read the CIB and the cluster status."""
 
     def values(self, name: str, word: str) -> list[Candidate]:
-        """Return the candidates of a kind that requires reading the disk or running agents."""
+        """Load completion candidates that require reading the disk or running agents."""
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
         """Return an agent's metadata, or None if it is unknown."""
@@ -84,7 +84,7 @@ class CompletionCache:
 
     @property
     def agents(self) -> CompletionCache:
-        """The agent directory, which this cache implements itself."""
+        """The provider of agent names and metadata, which is this cache itself."""
         return self
 
     @property
@@ -93,7 +93,7 @@ class CompletionCache:
         return self._working() or self.snapshot.config or self._empty
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Return the cached candidates of a kind, requesting them in the background if they are missing."""
+        """Return the cached completion candidates of a category, loading them in the background if missing."""
         found = candidates_from_config(self.config, name)
         if found is not None:
             return found
@@ -210,7 +210,7 @@ class CompletionCache:
         reader.close()
 
     def learn(self, reader: Reader, name: str, about: str = "") -> None:
-        """Read and cache one item: the `cib`, an agent's `info`, or the candidates of a kind."""
+        """Load one item into the cache: the CIB, an agent's metadata, or a category of completion candidates."""
         if name == "cib":
             self.snapshot = reader.look()
         elif name == "info":

@@ -43,5 +43,5 @@ def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:
-    """Return the ids of the fence devices, including stopped ones only with `stopped`."""
+    """Return the ids of the configured fence devices, by default excluding stopped ones."""
     return {each.id for each in find_fence_devices(cib.query) if stopped or not each.stopped}

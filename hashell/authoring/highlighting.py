@@ -34,7 +34,7 @@ class ClusterLookup(Protocol):
     """The cached cluster data that highlighting needs. No method may block."""
 
     def has(self, kind: str, name: str) -> bool | None:
-        """Return whether an object of a completion kind such as `nodes` exists, or None if unknown."""
+        """Return whether a name exists in a category such as `nodes` or `resources`, or None if unknown."""
 
     def parse(self, words: list[Word]) -> Any:
         """Parse words into a statement. Raises HashellError."""
@@ -193,7 +193,10 @@ class LineHighlighter:
 def highlight_lines(
     text: str, known: ClusterLookup, look: Callable[[LineHighlighter, list[Word], bool], None]
 ) -> list[Span]:
-    """Return a text's spans in order. `look` highlights one line's words, given whether the last one is complete."""
+    """Return the syntax highlighting spans of a multi-line text, sorted by position.
+
+    look: a callback that highlights one line's words, given whether the last one is complete.
+    """
     starts = [0]
     for raw in text.split("\n"):
         starts.append(starts[-1] + len(raw) + 1)

@@ -18,9 +18,10 @@ _MAX_AGE_SECONDS = 86400.0
 
 
 class MetadataCache:
-    """Metadata text by agent, with the stamp of the agent's file. `place` separates nodes whose metadata may differ.
+    """A disk cache of each agent's metadata, stored with a stamp that identifies the agent file's version.
 
-    Read and write errors are treated as cache misses.
+    place: a cache key that separates nodes whose metadata may differ. Read and write errors are treated as cache
+    misses.
     """
 
     def __init__(self, folder: Path, place: str) -> None:
@@ -55,8 +56,9 @@ class MetadataCache:
 
     @staticmethod
     def _write(path: Path, stamp: object, text: str) -> None:
-        """Write a cache file. Raises OSError, or ValueError for an agent without a file, whose changes are
-        undetectable.
+        """Write an agent's metadata to its cache file.
+
+        Raises OSError, or ValueError if the agent is not a file, because changes to it could not be detected.
         """
         if not isinstance(stamp, tuple):
             raise ValueError("no stamp")

@@ -22,7 +22,10 @@ class NodeFiles:
         self._known: dict[str, tuple[float, bool | None]] = {}
 
     def has(self, path: str, runs: bool = False) -> bool | None:
-        """Return whether any node has the path (executable, with `runs`), or None if unknown. Tries locally first."""
+        """Return whether a path exists on any cluster node, or None if unknown. Checks the local node first.
+
+        runs: the file must also be executable.
+        """
         command = f"test {'-x' if runs else '-e'} {shlex.quote(path)}"
         known = self._known.get(command)
         if known is None or self._clock() - known[0] > _KNOWN_SECONDS:

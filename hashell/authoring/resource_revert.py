@@ -14,7 +14,10 @@ _ALONE = ("primitive", "template")
 
 
 def revert_resources(names: Iterable[str], base: Element, mine: Element) -> Element:
-    """Return a copy of `mine` with the named resources reset to `base`. Members added to a group move back out."""
+    """Return a copy of an edited CIB with the named resources reset to their original definitions.
+
+    Members that were added to a reverted group move back out of it.
+    """
     root, known = copy.deepcopy(mine), _by_name(base)
     for name in names:
         here = _by_name(root)
@@ -38,7 +41,7 @@ def _by_name(cib: Element) -> dict[str, Element]:
 
 
 def _with_members(group: Element, here: dict[str, Element]) -> Element:
-    """Return a copy of the original group that holds the current version of each member."""
+    """Rebuild a resource group with its original member list, keeping any edits to the members themselves."""
     result = etree.Element(group.tag, {str(name): str(value) for name, value in group.items()})
     for child in group:
         member = here.get(child.get("id", "")) if child.tag == "primitive" else None

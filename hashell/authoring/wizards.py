@@ -131,7 +131,7 @@ class Wizard:
         return format_text("\n".join(lines) + "\n")
 
     def _undefined_error(self, place: str, name: str) -> HashellError:
-        """Return the error for a name that the wizard uses at `place`, where it has no value."""
+        """Return the error for a wizard template that refers to an undefined variable."""
         owner, _, last = name.rpartition(".")
         if last == "item" and (not owner or self.has(owner)):
             hint = "list items exist only in a line starting with `*LIST `, whose lists must have the same length"

@@ -70,7 +70,7 @@ class _UndoStep:
     root: Element
 
     def after(self, base: Element) -> Element:
-        """Return this step's working copy rebased onto `base`. Raises HashellError on a conflict."""
+        """Return this undo step's configuration rebased onto a newer CIB. Raises HashellError on a conflict."""
         return self.root if base is self.base else _merge_or_raise(self.base, self.root, base)
 
 
@@ -131,7 +131,7 @@ class Workspace:
         return merge(self._base, self.config.root, current).clashes
 
     def ours(self, current: Element) -> Element:
-        """Return `current` merged with the pending changes, which win all conflicts."""
+        """Return the current CIB merged with the uncommitted changes, resolving all conflicts in their favour."""
         settled = {clash.owner: True for clash in self.clashes(current)}
         return merge(self._base, self.config.root, current, settled).root
 
@@ -171,7 +171,7 @@ class Workspace:
         return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
-        """Return whether exactly this plan was last shown for the current working copy."""
+        """Return whether the user has already seen this plan as the latest preview of the uncommitted changes."""
         return self.only_planned and self._planned[1] == plan
 
     # -- current CIB -----------------------------------------------------------------------------------------
@@ -254,7 +254,10 @@ class Workspace:
         return self._step(self._later, self._earlier)
 
     def _step(self, source: list[_UndoStep], target: list[_UndoStep]) -> bool:
-        """Restore the latest differing step from `source`, and push the current state onto `target`."""
+        """Perform one undo or redo. Return False if there is nothing to restore.
+
+        The latest state that differs is popped from the `source` stack, and the current one is pushed onto `target`.
+        """
         self._said.clear()
         current, now = _canonical_text(self.config), _UndoStep(self._base, self.config.root)
         while source:
@@ -266,7 +269,7 @@ class Workspace:
         return False
 
     def keep_order(self, before: Element) -> None:
-        """Restore the document order of objects that were edited in sorted order."""
+        """Restore the original order of the CIB's objects if they were sorted for editing."""
         if self.config.sort:
             from hashell.grammar.edit.objects import keep_order
 
@@ -299,7 +302,7 @@ class Workspace:
         return found
 
     def findings(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
-        """Return the result of `faults`, with a suggested command added to each error."""
+        """Validate the working copy and return (schema errors, other findings), with a suggested fix per error."""
         refused, found = self.faults(everything)
         there = self.config if everything or self._choices.at_once else self.original
         names = {object_id(element) for element in there.objects()} if refused or found else set()
@@ -334,7 +337,10 @@ class Workspace:
         return find_schema_errors(self.config), found
 
     def _new_findings_in_unchanged(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
-        """Return new findings for unchanged resources whose container or constraints were changed or deleted."""
+        """Return the validation problems that the pending changes cause in resources that were not edited.
+
+        These are resources whose parent or constraints were changed or deleted.
+        """
         from hashell.grammar.checks.semantic import check_objects
         from hashell.grammar.selection import find_indirectly_affected
 
@@ -377,7 +383,10 @@ class Workspace:
         ]
 
     def _is_explicit(self, cycle: OrderCycle) -> bool:
-        """Return whether the cycle has existed since its constraints were defined, rather than since a later edit."""
+        """Return whether an ordering cycle was present as soon as all of its constraints were defined.
+
+        Otherwise a later edit introduced the cycle.
+        """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
         for cib in (self.original, *(Cib(step.root) for step in self._earlier)):
@@ -516,7 +525,10 @@ class Workspace:
             self._note("commit forced")
 
     def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
-        """Check the timeouts if this commit changes any. Other commits must not wait for an sbd disk."""
+        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd or booth timing.
+
+        The check is skipped if no timing setting changes, because reading an sbd disk can be slow.
+        """
         from hashell.client.source import LiveSource
         from hashell.model.query import CibQuery
         from hashell.model.timing_checks import TimingSettings, read_settings
@@ -547,7 +559,10 @@ def _require_same_configuration(shown: Element, wanted: Element) -> None:
 def _merge_or_raise(
     base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None
 ) -> Element:
-    """Return `current` with the changes from `base` to `mine`. Raises HashellError with Conflict if they clash."""
+    """Merge local changes into the current CIB with a three-way merge, and return the result.
+
+    Raises HashellError with Conflict if a conflict is unresolved.
+    """
     merged = merge(base, mine, current, settled)
     if merged.clashes:
         raise HashellError(Conflict(expected=str(CibVersion.of(base)), found=str(CibVersion.of(current))))

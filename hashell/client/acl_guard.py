@@ -1,7 +1,7 @@
-"""Requires write access for the additions that the CIB manager allows to every user.
+"""An extra ACL check for id-only XML elements, which the CIB manager lets any user create.
 
-Under Pacemaker's ACL rules, anyone may create an element that has only an id. That includes the members of tags and
-resource sets, which constraints apply to, so a read-only user could otherwise move resources.
+Under Pacemaker's ACL rules, that includes the members of tags and resource sets, which constraints apply to. Without
+this check, a read-only user could move resources.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from hashell.stack.wire.cib.permissions import AclChecker
 
 
 async def may_create_bare_elements(settings: NodeSettings, user: str, old: etree._Element, new: etree._Element) -> bool:
-    """Return whether the user may write every empty element with only an id that the CIB `new` adds."""
+    """Return whether ACLs give the user write access to all id-only XML elements that a CIB change adds."""
     added = set(_find_bare_leaves(new)) - set(_find_bare_leaves(old))
     if not added or user in SUPERUSERS:
         return True

@@ -31,7 +31,7 @@ class CibCommand:
 
 
 def is_acl_filtered(cib: etree._Element) -> bool:
-    """Return whether ACLs hide part of this CIB, which shows in its missing version."""
+    """Return whether ACLs hide part of this CIB, as indicated by a missing `epoch` attribute."""
     return "epoch" not in cib.attrib
 
 
@@ -49,7 +49,10 @@ class _Difference:
         self.replaces: list[CibCommand] = []
 
     def compare(self, old: etree._Element, new: etree._Element) -> etree._Element | None:
-        """Return the fragment to merge into `old`, or None. Deletions and replacements are collected separately."""
+        """Compare two versions of a CIB element and return an XML fragment of the additions and updates, or None.
+
+        Deletions and replacements cannot be merged, so they are collected as separate commands.
+        """
         if _text(old) == _text(new):
             return None
         theirs, ours = _by_key(old), _by_key(new)

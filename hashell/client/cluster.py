@@ -101,7 +101,7 @@ class Cluster(ABC):
             self.on_caveat(caveat)
 
     async def check_stored(self) -> None:  # noqa: B027  # a file holds nothing in memory
-        """Report a caveat if too few nodes could store the current configuration.
+        """Report a problem if too few nodes could write the current configuration to disk.
 
         A request that changes nothing needs this, because it may repeat a change that is still only in memory.
         """
@@ -111,7 +111,10 @@ class Cluster(ABC):
         return False
 
     async def storage_reports(self) -> list[StorageReport]:
-        """Return a report from each online node that gives one in time. Pacemaker and older releases give none."""
+        """Ask the online nodes whether they can write the CIB to disk, and return the reports that arrive in time.
+
+        Pacemaker and older hashell releases do not report.
+        """
         return []
 
     def _count_commit(self, old: etree._Element, new: etree._Element) -> None:
@@ -123,7 +126,7 @@ class Cluster(ABC):
 
     @abstractmethod
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
-        """Write the difference between `old` and `new`; the backend's part of `commit`."""
+        """Write the difference between two CIBs to the cluster or file. Subclasses implement this for `commit`."""
 
     def is_newest(self, cib: etree._Element) -> bool:
         """Return whether a CIB from this connection is known to be current, without reading it again."""
@@ -169,7 +172,7 @@ class Cluster(ABC):
 
     @abstractmethod
     async def _replace(self, new: etree._Element) -> None:
-        """Write `new` as the whole CIB; the backend's part of `replace`."""
+        """Overwrite the whole CIB in the cluster or file. Subclasses implement this for `replace`."""
 
     @abstractmethod
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
@@ -208,7 +211,10 @@ class Cluster(ABC):
         raise self._needs_live(f"fencing {node}")
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
-        """Manually confirm that a node is down. state: returns the node's current state in the cluster."""
+        """Manually confirm that a node is down, so that the cluster treats it as fenced.
+
+        state: a callback that returns the node's current state.
+        """
         raise self._needs_live(f"confirming that {node} is down")
 
     async def set_attribute(self, node: str, name: str, value: str | None, *, dampen: str = "") -> None:
@@ -240,14 +246,18 @@ class Cluster(ABC):
         return True
 
     async def silent_controller(self, seconds: float) -> str | None:
-        """Return which controller is unresponsive: "" for the DC's, this node's name for the local one, or None.
+        """Check whether the controller daemons of the local node and of the DC respond.
 
-        The result is also None if the user may not query the controller.
+        Return this node's name if the local one does not, and "" if the DC's does not. Return None if both respond, or
+        if the user may not query them.
         """
         return None
 
     async def release_feature_set(self) -> None:
-        """Let the feature set rise to the newest that all nodes support. Older releases can then no longer join."""
+        """Allow the cluster to raise its CRM feature set to the newest version that all nodes support.
+
+        Nodes with older releases can then no longer join.
+        """
         raise self._needs_live("releasing the feature set")
 
     async def wait_idle(self, seconds: float, on_wait: Callable[[str], None] | None = None) -> bool:

@@ -47,7 +47,7 @@ async def announce(settings: NodeSettings, mark: str, until: float) -> None:
 
 
 async def publish_decision(settings: NodeSettings, mark: str, *, stays: bool) -> None:
-    """Publish whether a change was kept or rolled back, for users who have confirmed it or still try to."""
+    """Announce to all nodes whether a change that awaited confirmation was kept or rolled back."""
     decided = f"{mark} {_STAYS if stays else _BACK}"
     await _call_attrd(settings, lambda manager: manager.update(_NOTE, decided, private=True))
 

@@ -59,7 +59,7 @@ class Connection:
         return self._change_count + (self.opened.change_count if self.opened is not None else 0)
 
     def count_change(self) -> None:
-        """Count a change that was made to the cluster by other means than this connection."""
+        """Increment the change counter for a cluster change made outside this connection, such as a file update."""
         self._change_count += 1
 
     def place(self) -> Source:
@@ -100,9 +100,9 @@ class Connection:
 
     @contextmanager
     def deferring_caveats(self, *, to_outer: bool = False) -> Iterator[None]:
-        """Report changes that are in effect but may be lost only when the block ends, so that it runs all its steps.
+        """Defer reports that a committed change may not be durable until the `with` block ends.
 
-        to_outer: leave the report to an enclosing block, if there is one.
+        The block can then run all its steps. to_outer: leave the report to an enclosing block, if there is one.
         """
         if to_outer and self._caveats is not None:
             yield
@@ -132,7 +132,7 @@ class Connection:
             self._tell(caveat)
 
     def check_stored(self) -> None:
-        """Call `Cluster.check_stored`, unless the cluster is stopped and so holds nothing in memory."""
+        """Report a problem if too few nodes have the configuration on disk. Do nothing for a stopped cluster."""
         try:
             cluster = self.cluster()
         except HashellError:
@@ -140,7 +140,7 @@ class Connection:
         self.result_of(cluster.check_stored())
 
     def approve_change(self) -> None:
-        """Call `before_change` unless it has already approved a change over this connection."""
+        """Run the approval hook that precedes cluster changes, unless it has already passed on this connection."""
         if not self._is_approved:
             self.before_change()
             self._is_approved = True

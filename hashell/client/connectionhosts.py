@@ -32,7 +32,7 @@ def host_of(cib: etree._Element, node: str) -> str:
 
 
 def _is_connected(entry: etree._Element) -> bool:
-    """Return whether the last completed operation in a history entry left the connection open."""
+    """Return whether the operation history of a remote node's connection resource shows it as connected."""
     done = [op for op in entry.iterfind("lrm_rsc_op") if integer_of(op, "rc-code") != 193]  # 193 means pending
     last = max(done, key=lambda op: integer_of(op, "call-id"), default=None)
     return last is not None and last.get("operation") in _CONNECTS and integer_of(last, "rc-code") == 0

@@ -33,7 +33,7 @@ class ChangeUnconfirmed(Diagnostic):
 
 
 class ChangeProvisional(Diagnostic):
-    """A change was made without the protection of a majority."""
+    """A warning that a change was made without a majority of nodes, and may be discarded when others rejoin."""
 
     code = "H333"
     severity = Severity.WARNING
@@ -54,7 +54,7 @@ class NodeCannotStore(Diagnostic):
 
 
 class ConfigurationDiscarded(Diagnostic):
-    """A node has kept a configuration that lost a merge."""
+    """A warning that changes made on an isolated node were discarded when it rejoined, and saved in a file."""
 
     code = "H335"
     severity = Severity.WARNING
@@ -65,7 +65,7 @@ class ConfigurationDiscarded(Diagnostic):
 
 
 def find_storage_failure(reports: Sequence[StorageReport], nodes: int) -> ChangeNotStored | None:
-    """Return an error if failing disks leave fewer copies than a majority of the `nodes` configured nodes."""
+    """Return an error if disk failures keep a majority of the configured nodes from storing the CIB, or None."""
     causes = [f"{report.node}: {report.error}" for report in reports if report.error]
     if causes and len(reports) - len(causes) <= nodes // 2:
         return ChangeNotStored(cause="; ".join(causes))

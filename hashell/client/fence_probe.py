@@ -11,7 +11,10 @@ from hashell.settings import embedded_dir
 
 
 async def probe_device_in_cluster(source: Source, device: str, node: str, environ: Mapping[str, str]) -> FenceTest:
-    """Test a device through the fencer of `source` or, if it is not registered there, through other embedded nodes."""
+    """Test a fence device from the connected node, without fencing anything.
+
+    If the device is not registered there and the cluster is embedded, try the other nodes.
+    """
     test = await _ask(source, device, node)
     if test.known or not isinstance(source, LiveSource):
         return test

@@ -47,13 +47,16 @@ _KEPT = 3
 
 @dataclass(frozen=True)
 class Guard:
-    """A handle to the guard process, which alone decides whether a change is kept or rolled back."""
+    """A handle to the background process that rolls back a change unless the user confirms it in time.
+
+    That process alone decides the outcome.
+    """
 
     process: subprocess.Popen[bytes]
 
     @classmethod
     def arm(cls, source: LiveSource, before: Element, after: Element, seconds: float) -> Guard:
-        """Start a guard that reverts the change from `before` to `after` unless confirmed. Raises HashellError."""
+        """Start a background process that reverts a CIB change unless it is confirmed in time. Raises HashellError."""
         texts = [etree.tostring(cib) for cib in (before, after)]
         order = {"seconds": seconds, "settings": source.settings.to_json(), "lengths": [len(text) for text in texts]}
         process = subprocess.Popen(
@@ -84,11 +87,11 @@ class Guard:
         )
 
     def is_over(self) -> bool:
-        """Return whether the guard has exited, with any outcome."""
+        """Return whether the automatic rollback process has exited, with any outcome."""
         return self.process.poll() is not None
 
     def has_failed(self) -> bool:
-        """Return whether the guard failed, so that the unconfirmed change is still in effect."""
+        """Return whether the automatic rollback process failed, leaving the unconfirmed change in effect."""
         return self.process.poll() not in (None, 0, _KEPT)
 
     def was_kept(self) -> bool:
@@ -136,7 +139,10 @@ def main() -> int:
 
 
 def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
-    """Return whether the change is confirmed before the deadline, on any node. A closed pipe is no confirmation."""
+    """Wait for a user on any node to confirm the change. Return False if the deadline passes first.
+
+    The closing of standard input does not count as confirmation.
+    """
     told = [sys.stdin]
     while True:
         left = deadline - time.monotonic()

@@ -156,7 +156,10 @@ def last_line(output: bytes, otherwise: str = "no reason given") -> str:
 
 
 def map_hosts(hosts: Iterable[Host], work: Callable[[Host], T]) -> list[T]:
-    """Call `work` for all hosts in parallel and return the results. After all finish, raises the first host's error."""
+    """Call a function for each host in parallel and return the results in order.
+
+    If any call fails, the first failing host's exception is raised after all calls have finished.
+    """
     with ThreadPoolExecutor(max_workers=16) as pool:
         return [begun.result() for begun in [pool.submit(work, host) for host in hosts]]
 

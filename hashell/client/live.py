@@ -260,7 +260,10 @@ class LiveCluster(Cluster):
         self._report_caveats()
 
     async def _note_missing_quorum(self) -> None:
-        """Add the warning that the CIB managers of Pacemaker and of older releases do not send."""
+        """Record a warning if a change was made in a partition without quorum.
+
+        The CIB managers of Pacemaker and of older hashell releases do not send this warning themselves.
+        """
         cib = self._cib.cib
         if not self._caveats and cib is not None and cib.get("have-quorum") == "0" and await self.lacks_quorum():
             self._caveats.append(ChangeProvisional(cause="this partition has no quorum"))
@@ -554,7 +557,10 @@ class LiveCluster(Cluster):
 
     @contextlib.asynccontextmanager
     async def _asked(self, client: C, daemon: str, seconds: float) -> AsyncIterator[C]:
-        """Connect a client for the duration of the block. seconds: the reply timeout to name in errors."""
+        """Connect to a cluster daemon for the duration of a `with` block, converting failures to HashellError.
+
+        seconds: the reply timeout to quote in error messages.
+        """
         async with self._errors(daemon, _ACCEPT_SECONDS):
             await client.connect(patience=_ACCEPT_SECONDS)
         async with self._errors(daemon, seconds):
@@ -594,7 +600,10 @@ class LiveCluster(Cluster):
 
 
 def _may_act_as(settings: NodeSettings, user: str) -> bool:
-    """Return whether the CIB manager would apply the ACLs of `user`. Otherwise it silently applies the client's own."""
+    """Return whether this process may make CIB requests on behalf of another ACL user.
+
+    If it may not, the CIB manager silently applies the ACLs of the process's own user.
+    """
     uid = os.geteuid()
     with contextlib.suppress(OSError):
         if settings.embedded and settings.state_dir.stat().st_uid == uid:
@@ -603,7 +612,7 @@ def _may_act_as(settings: NodeSettings, user: str) -> bool:
 
 
 def _build_patch(current: etree._Element, new: etree._Element) -> etree._Element | None:
-    """Return the patchset that gives `current` the configuration and schema of `new`, or None if they match."""
+    """Return the patchset that updates a CIB to a new configuration and schema, or None if nothing differs."""
     old, wanted = current.find("configuration"), new.find("configuration")
     found = patchset.changes_within([(old, wanted)]) if old is not None and wanted is not None else []
     root = shallow_copy(current)

@@ -24,14 +24,17 @@ _TIMEOUT = 10.0
 
 @dataclass(frozen=True)
 class TimingReport:
-    """The result of a check. The timeouts are known to be safe only if both lists are empty."""
+    """The result of a timeout safety check: the unsafe settings, and the sources that could not be read.
+
+    The timeouts are known to be safe only if both lists are empty.
+    """
 
     hazards: list[UnsafeTiming]
     unreadable: list[str]  #: the sources of timeouts that could not be read
 
 
 async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingReport:
-    """Check the CIB's `settings` against the timeouts of a running node."""
+    """Check the timeouts configured in the CIB against a running node's membership, sbd and booth timeouts."""
     unreadable: list[str] = []
     values = await _read_cmap(node, unreadable)
     ring = RingTiming.from_cmap(values)

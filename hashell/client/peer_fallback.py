@@ -29,10 +29,9 @@ def _others(settings: NodeSettings) -> list[NodeSettings]:
 
 
 async def wait_for_fencing_result(settings: NodeSettings, node: str, client: str, since: float) -> FencingEvent:
-    """Ask the other nodes for the result of the fencing of `node` that `client` requested after `since` (epoch
-    seconds).
+    """Poll the other embedded nodes for the result of a fencing request that this process made.
 
-    Raises HashellError if no node knows of the request.
+    since: the time of the request, in epoch seconds. Raises HashellError if no node knows of the request.
     """
     ours = f"{client}.{os.getpid()}"
     given_up = time.monotonic() + _UNHEARD

@@ -25,11 +25,14 @@ class OwnRemoteNode:
 
     @property
     def words(self) -> str:
-        """A description that completes "this host is …"."""
+        """A description of this remote node for messages, worded to follow "this host is"."""
         return f"remote node {self.name}" if self.name else "a remote node, and no member is connected to it"
 
     def refusal(self, command: str) -> HashellError:
-        """Return an error that suggests running `command` on a member. NODE in it is replaced by this node's name."""
+        """Return the error for a command that must run on a full cluster member rather than on this remote node.
+
+        Its hint shows `command`, with the placeholder NODE replaced by this node's name.
+        """
         there = command.replace("NODE", self.name or "NODE")
         return failed(f"this host is {self.words}", f"run on a cluster member: {there}", reason="wrong-node-type")
 
@@ -48,7 +51,10 @@ async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:
 
 
 async def _has_remote_daemon(settings: NodeSettings) -> bool:
-    """Return whether the pacemakerd socket fails with EREMOTEIO, by which a remote node's daemon identifies itself."""
+    """Return whether a Pacemaker Remote daemon runs on this host.
+
+    Such a daemon refuses connections to the pacemakerd socket with EREMOTEIO.
+    """
     client = PacemakerClient(settings, "pacemakerd")
     try:
         await client.connect(patience=_SECONDS)

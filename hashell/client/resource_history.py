@@ -65,9 +65,10 @@ def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[Hi
 
 
 def select_deletable(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
-    """Return the entries that are safe to delete, omitting those that prevent a resource from starting twice.
+    """Return the resource history entries that are safe to delete.
 
-    Raises HashellError if the user named a `node` that has such an entry.
+    An entry is kept if its resource may still run on an offline node, because the resource could otherwise start twice.
+    Raises HashellError if the user named that node explicitly.
     """
     found = list(places)
     if node and (kept := next((place for place in found if place.left), None)):
@@ -93,7 +94,10 @@ def _members(cib: etree._Element, resource: str) -> dict[str, None]:
 
 
 def find_cleaned_failures(notification: etree._Element, cib: etree._Element) -> Iterator[tuple[str, str]]:
-    """Yield (node, resource) for each failure that a CIB diff deletes, unless it deletes the node's whole history."""
+    """Yield (node, resource) for each failure record that a CIB change notification shows as cleaned up.
+
+    The deletion of a node's whole history does not count.
+    """
     for change in notification.iterfind(".//change[@operation='delete']"):
         if found := _FAILURE.search(change.get("path") or ""):
             state = cib.find(f"status/node_state[@id='{found['node']}']")

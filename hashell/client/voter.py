@@ -13,7 +13,10 @@ from hashell.stack.supervisor.startup_checks import running_pid
 
 
 def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
-    """Return the nodes that can run resources if this host is a voter, else (). Any of them may be down."""
+    """On a quorum-only node (voter), return the names of the full nodes; on any other node, return ().
+
+    The returned nodes are not necessarily online.
+    """
     if settings.embedded:
         return ()
     with contextlib.suppress(HashellError):

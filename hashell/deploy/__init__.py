@@ -1,1 +1,4 @@
-"""Cluster setup: creating, joining and changing clusters. Each operation is a plan executed by `plan.carry_out`."""
+"""Cluster setup: creating, joining and changing clusters.
+
+Each operation builds a plan, which `plan.execute_plan` executes.
+"""

@@ -84,7 +84,7 @@ def own_addresses(options: Options) -> list[str]:
 
 
 def is_already_created(old: CorosyncText, options: Options) -> bool:
-    """Return whether `old` already has the requested cluster name, local addresses and hosts."""
+    """Return whether the existing corosync.conf has the requested cluster name, local addresses and hosts."""
     links = old.links().values()
     known = {*old.names(), *(address for of_link in links for address in of_link.values())}
     own = [of_link.get(local_hostname(), "") for of_link in links]
@@ -112,7 +112,7 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
 
 
 def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
-    """Return each node's address on each link, given the local `addresses`.
+    """Return each node's address on each Corosync link, chosen from the same subnet as this host's address.
 
     `named` holds the resolved address of each of `hosts`, in order, as a fallback for the first link. Raises
     HashellError if a host has no address in the network of another link.
@@ -204,7 +204,10 @@ def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: in
 def plan(
     running: LocalCluster, options: Options, text: CorosyncText, hosts: Sequence[Host], disks: Setup | None
 ) -> Plan:
-    """Return the plan that creates the cluster of `text`; `hosts` are the other hosts, `disks` is the SBD setup."""
+    """Return the setup plan that creates a new cluster from a corosync.conf.
+
+    hosts: the hosts other than this one. disks: the SBD setup, if any.
+    """
     here = this_host()
     everybody = [here, *hosts]
     started = "" if options.stage else ", and start its node"
@@ -270,7 +273,10 @@ def ensure_authkey(settings: NodeSettings) -> bytes:
 
 
 def _set_up_peer(host: Host, text: CorosyncText, options: Options, tell: ProgressCallback) -> None:
-    """Copy the authkey and corosync.conf to another host and, unless only one stage is run, start its node."""
+    """Copy the authkey and corosync.conf to another host, and start its node.
+
+    The node is not started if the user requested only a single stage of `cluster init`.
+    """
     archive_cib_directory(host)
     host.write(host.settings.authkey, ensure_authkey(host.settings), 0o400)
     host.write(host.settings.corosync_conf, encode_text(str(text)))

@@ -131,7 +131,7 @@ def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
-    """Fetch corosync.conf from `contact`. Raises HashellError if its cluster cannot be joined."""
+    """Fetch corosync.conf from a node of the cluster to join. Raises HashellError if it cannot be joined."""
     text = conffile.read_cluster_conf(contact)
     if text is None:
         raise failed(
@@ -268,7 +268,10 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
 
 
 def _plan_secrets(joining: JoinTarget) -> list[Step]:
-    """Return the step that fetches the secrets. A voter runs no agents, so it gets none."""
+    """Return the plan steps that copy the CIB secrets to the joining host.
+
+    A voter runs no agents, so it gets none.
+    """
     if joining.voter:
         return []
     members = [host for host in joining.others if host.name not in joining.text.voters()]
@@ -338,9 +341,9 @@ def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
 
 
 def _check_votes(contact: Host, text: CorosyncText) -> None:
-    """Raise HashellError if the other nodes would lose quorum until this node has started.
+    """Raise HashellError if adding this node's expected vote would cost the cluster quorum until it starts.
 
-    `text` is their new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
+    `text` is the new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
     votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}

@@ -37,7 +37,7 @@ _POLL_SECONDS = 0.5
 
 
 def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
-    """Raise HashellError if the nodes `gone` cannot be removed from this host."""
+    """Raise HashellError if `cluster remove`, run on this host, may not remove the given nodes."""
     if gone[0].settings.embedded:
         raise failed(
             "cannot remove nodes from an embedded cluster",
@@ -75,7 +75,10 @@ def remove(
 def _find_absent_hosts(
     tell: ProgressCallback, running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], *, force: bool
 ) -> list[Host]:
-    """Return the hosts in `gone` that are unreachable (requires `force`) or in another cluster. Raises HashellError."""
+    """Return the hosts being removed that are unreachable or have joined another cluster.
+
+    Raises HashellError for an unreachable host, unless `force` is set and its node is known to be down.
+    """
     for host in left:
         host.run("true")
     absent = []

@@ -89,9 +89,9 @@ def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: 
 
 
 def own_address(running: LocalCluster, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
-    """Return the site address of the cluster on `hosts`.
+    """Look up this cluster's booth site address by its cluster name.
 
-    Raises HashellError if it is not in `clusters` or is already a site.
+    Raises HashellError if the name is not listed, or if the cluster already belongs to a geo cluster.
     """
     config = configuration(running)
     name = config.query.options().get("cluster-name") or CorosyncText(local_or_first(hosts).conf()).cluster
@@ -122,7 +122,7 @@ def new_key() -> bytes:
 
 
 def fetch_booth(first: str, address: str = "") -> Booth:
-    """Fetch the booth configuration and key from node `first`.
+    """Fetch the booth configuration and key from a node of an existing geo cluster.
 
     Raises HashellError if they are missing, or if `address` is given and is not a site.
     """
@@ -144,9 +144,9 @@ def fetch_booth(first: str, address: str = "") -> Booth:
 
 
 def plan_site(running: LocalCluster, hosts: Sequence[Host], booth: Booth, address: str) -> Plan:
-    """Return the plan that makes the cluster on `hosts` the site at `address`.
+    """Return the plan that sets up this cluster as a booth site with the given address.
 
-    Raises HashellError as `check_one_cluster` does.
+    Raises HashellError unless all hosts are reachable and agree on the node list.
     """
     check_one_cluster(hosts)
     statements = (
@@ -190,7 +190,10 @@ def _report_next_steps(hosts: Sequence[Host], tell: ProgressCallback) -> None:
 
 
 def plan_arbitrator(first: str) -> Plan:
-    """Return the plan that makes this host the arbitrator of the geo cluster of node `first`. Raises HashellError."""
+    """Return the plan that makes this host the booth arbitrator of a geo cluster. Raises HashellError.
+
+    first: a node of that geo cluster, from which the configuration is fetched.
+    """
     booth = fetch_booth(first)
     arbitrators = booth.values("arbitrator")
     if not any(map(is_local_address, arbitrators)):

@@ -18,7 +18,7 @@ class LocalCluster(Protocol):
     """Access to the cluster running on this host. Every method may raise HashellError."""
 
     def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
-        """Run `work` with a cluster connection and return its result."""
+        """Call an async function with a connection to the local cluster, and return its result."""
 
     def configure(self, statements: str) -> None:
         """Apply crm `configure` statements to the CIB."""

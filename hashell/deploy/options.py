@@ -43,7 +43,10 @@ class Options:
         return self.name or "hacluster"
 
     def set_option(self, name: str, value: str) -> None:
-        """Set a field or a `section.key` entry; list fields are appended to. Raises HashellError."""
+        """Store the value of a `cluster init` or `cluster join` option. Raises HashellError if it is invalid.
+
+        A name of the form `section.key` sets a dictionary entry. Values of list options accumulate.
+        """
         section, _, key = name.partition(".")
         old = getattr(self, section)
         if isinstance(old, dict):

@@ -30,7 +30,7 @@ class Step:
     idempotent: bool = False  #: may find nothing to do, so it reports a change itself
 
     def run(self, tell: ProgressCallback) -> ExitCode | None:
-        """Do the work and report the change."""
+        """Execute this setup step, report any host change to the progress callback, and return the exit code."""
         code = self.do(tell)
         if self.what and not self.idempotent:
             mark_changed(tell)
@@ -73,7 +73,7 @@ def execute_plan(plan: Plan, tell: ProgressCallback) -> ExitCode:
     held: list[Diagnostic] = []
 
     def hold_changes(event: Diagnostic) -> None:
-        """Keep changes from being reported while they may still be rolled back."""
+        """Forward a progress event, but buffer "host changed" events while the plan may still be rolled back."""
         if isinstance(event, HostChanged):
             held.append(event)
         else:

@@ -35,7 +35,10 @@ def back_up_file(path: Path) -> None:
 
 
 def archive_cib_directory(host: Host) -> None:
-    """Rename a former cluster's CIB directory, because its CIB could be newer than the joined cluster's and win."""
+    """Move aside a CIB directory left from a previous cluster, before the host joins a new one.
+
+    The old CIB could have a higher version and replace the new cluster's.
+    """
     cib = shlex.quote(str(host.settings.cib_dir))
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
     if result.returncode:
@@ -50,7 +53,10 @@ class Snapshot:
     """The Corosync files, CIB directories and enabled units of some hosts before a change."""
 
     def __init__(self, hosts: Sequence[Host], further: Mapping[Path, int] | None = None) -> None:
-        """Record the state of `hosts`. `further` maps additional files to their modes."""
+        """Back up the hosts' cluster files, and record their CIB directories and enabled units.
+
+        `further` maps additional files to back up to their permissions.
+        """
         self._hosts = hosts
         self._further = further or {}
         self._files = {host.name: [(path, _read(host, path)) for path in self._modes(host)] for host in hosts}
@@ -62,7 +68,7 @@ class Snapshot:
         return {**ring, **self._further}
 
     def restore(self, tell: ProgressCallback, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
-        """Restore the recorded state, then run the `further` rollback actions. Failures are reported as warnings.
+        """Restore the hosts from the snapshot, then run any extra rollback callbacks. Failures become warnings.
 
         stopped: hosts that ran no node before; their nodes are stopped first.
         """

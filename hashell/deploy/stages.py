@@ -39,7 +39,10 @@ def plan_join_ssh(options: Options, *, own_keys: bool) -> Plan:
 
 
 def _plan_ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[str]], *, own_keys: bool) -> Plan:
-    """Return an ssh setup plan. `names` lists all other hosts and is called once `hosts` are reachable."""
+    """Return the plan that sets up passwordless ssh to the given hosts and exchanges root's keys.
+
+    The `names` callback lists all other cluster hosts, and is called once the logins work.
+    """
 
     def exchange(tell: ProgressCallback) -> None:
         sshkeys.exchange(tell, [local_hostname(), *names()], hosts[0], hosts)

@@ -28,7 +28,10 @@ def _restore_handlers(former: Mapping[signal.Signals, Any]) -> None:
 
 @contextmanager
 def uninterrupted() -> Iterator[None]:
-    """Ignore terminating signals during a short block that cannot be rolled back. Only the main thread gets any."""
+    """Ignore terminating signals during a short block that cannot be rolled back.
+
+    This matters only in the main thread, because other threads receive no signals.
+    """
     former = _ignore_signals() if threading.current_thread() is threading.main_thread() else {}
     try:
         yield
@@ -38,7 +41,7 @@ def uninterrupted() -> Iterator[None]:
 
 @contextmanager
 def all_or_nothing(tell: ProgressCallback, take_back: Callable[[], object]) -> Iterator[None]:
-    """Call `take_back` if an exception or signal interrupts the block, then propagate the interruption.
+    """Run a rollback callback if an exception or signal interrupts the `with` block, then re-raise.
 
     The first signal raises KeyboardInterrupt; the rollback cannot be interrupted. Ctrl-Z is always ignored, because
     suspending would leave the work half done.

@@ -51,7 +51,10 @@ class ClusterCollector:
         yield duration
 
     def _find_readers(self) -> dict[str, _Reader]:
-        """Return the collectors by name. Those for storage apply to a real node that has the tool installed."""
+        """Return the function that reads each metrics source, keyed by source name.
+
+        SBD and DRBD are included only on a real (not embedded) node that has their tools installed.
+        """
         readers: dict[str, _Reader] = {"pacemaker": self._pacemaker, "corosync": self._corosync}
         if self._storage and isinstance(self._source, LiveSource) and not self._source.settings.embedded:
             if program := find_program("sbd"):

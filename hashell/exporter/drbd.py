@@ -54,7 +54,7 @@ def collect_split_brains() -> GaugeMetricFamily:
 
 
 def build_split_brain_family(markers: Iterable[str]) -> GaugeMetricFamily:
-    """Convert the names of marker files, which end in RESOURCE-VOLUME, to a metric."""
+    """Build the DRBD split-brain metric from the names of marker files, which end in RESOURCE-VOLUME."""
     family = _create_family("split_brain", "1 for each volume with a split-brain marker file", "volume")
     for marker in markers:
         family.add_metric(marker.removeprefix(_MARKER).rsplit("-", 1), 1)

@@ -26,14 +26,14 @@ log = logging.getLogger(__name__)
 
 
 class HealthCollector:
-    """A collector for prometheus_client that serves the result of the latest `refresh`."""
+    """A Prometheus collector that serves the cached result of the latest health check run."""
 
     def __init__(self, source: Source, scope: Scope) -> None:
         self._source, self._scope = source, scope
         self._latest = _UNKNOWN, 0.0
 
     def refresh(self) -> None:
-        """Run the checks. If the cluster does not answer, the result is unknown."""
+        """Run the health checks and cache the result, which is `unknown` if the cluster does not answer."""
         with closing(Connection(place=lambda: self._source)) as connection:
             try:
                 report = check_health(connection, self._scope)
@@ -54,7 +54,7 @@ class HealthCollector:
 
 
 def build_families(report: Report = _UNKNOWN, when: float = 0.0) -> Iterator[GaugeMetricFamily]:
-    """Yield the metrics of a report that was completed at `when`, in epoch seconds."""
+    """Yield the Prometheus metrics of a health report. `when` is its completion time in epoch seconds."""
     overall = GaugeMetricFamily(PREFIX + "health", "1 for the overall result: ok, problem or unknown", labels=["state"])
     for state in (State.OK, State.PROBLEM, State.UNKNOWN):
         overall.add_metric([state], float(report.state is state))

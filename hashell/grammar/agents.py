@@ -41,7 +41,7 @@ class Parameter:
 
 @dataclass(frozen=True)
 class Action:
-    """One advertised action; times are durations as written by the agent, '' if not advertised."""
+    """An action listed in an agent's metadata. Times are kept as the agent wrote them, or '' if absent."""
 
     name: str
     timeout: str = ""
@@ -83,7 +83,10 @@ class AgentDirectory(Protocol):
         """Return an agent's metadata, or None if the agent does not exist."""
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Return the nodes that have an agent which is missing locally, or None if there are no nodes to query."""
+        """Return the nodes on which an agent is installed, or None if there are no nodes to query.
+
+        Used for agents that are missing on the local host.
+        """
 
     def near(self, standard: str, agent: str) -> str:
         """Return the full name of a similarly named agent of the same class, or "" if there is none."""

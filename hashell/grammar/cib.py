@@ -27,7 +27,7 @@ def object_error(message: str, hint: str = "") -> HashellError:
 
 
 def unknown_node_error(name: str, helps: str) -> HashellError:
-    """Return the error for an unknown node name, with `helps` as its hint."""
+    """Return a "node does not exist" error with the given hint."""
     return HashellError(NoNode(node=name, message=f"node {name} does not exist", hint=helps))
 
 
@@ -52,7 +52,7 @@ class Cib:
 
     @property
     def query(self) -> CibQuery:
-        """Return the query for effective values in the current document."""
+        """Return a `CibQuery` for this CIB, which resolves templates, inheritance and defaults."""
         if self._query.root is not self.root:
             self._query = CibQuery(self.root)
         return self._query
@@ -100,7 +100,7 @@ class Cib:
 
     @property
     def schema_version(self) -> tuple[int, int]:
-        """(major, minor) of validate-with; an unknown one counts as the newest."""
+        """The CIB's schema version as (major, minor). An unrecognized schema counts as the newest."""
         match = re.match(r"pacemaker-(\d+)\.(\d+)", self.schema)
         return (int(match[1]), int(match[2])) if match else (4, 0)
 
@@ -165,7 +165,7 @@ class Cib:
         return above is not None
 
     def remember(self, element: Element) -> None:
-        """Add a new object to the lookup cache of `find`."""
+        """Add a new configuration object to the cache for lookups by name."""
         self._seen[object_id(element)] = element
 
     def get(self, name: str) -> Element:

@@ -100,7 +100,7 @@ class Configuration(Cib):
         return rendered.one_line() if one_line else rendered.pretty()
 
     def _name_agent(self, rendered: RenderedStatement, element: Element) -> None:
-        """Write the provider out where the bare name would be read back as another agent."""
+        """Prefix the agent in a rendered statement with `ocf:heartbeat:` if it would resolve to another provider."""
         kind = element.get("type", "")
         if element.get("provider") != "heartbeat" or element.get("class") != "ocf" or element.get("template"):
             return
@@ -108,7 +108,10 @@ class Configuration(Cib):
             rendered.head = rendered.head.removesuffix(kind) + f"ocf:heartbeat:{kind}"
 
     def normalised(self, element: Element, members: bool = False) -> Element:
-        """Return a copy without default attributes, with members last and, unless `members`, as references."""
+        """Return a normalized copy of a configuration object: default attributes removed, child resources last.
+
+        Child resources are replaced with references by id unless `members` is true.
+        """
         bare = copy.deepcopy(element)
         bare.tail = None
         for inner in bare.iter(etree.Element):
@@ -202,7 +205,10 @@ class Configuration(Cib):
 
 
 def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
-    """Render the normalized copy `bare`, or the attached `element` for a fencing topology, which needs the nodes."""
+    """Render a configuration object as a statement, using its normalized copy.
+
+    A fencing topology is rendered from the original element instead, because it needs the CIB's node list.
+    """
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 
 

@@ -67,7 +67,7 @@ class IdStore:
             self._used.pop(inner.get("id", ""), None)
 
     def new(self, wanted: str) -> str:
-        """Allocate `wanted`, or if it is taken, the first free id among `wanted`-0, `wanted`-1 and so on."""
+        """Allocate a unique id: the requested one or, if it is taken, the first free one with a suffix -0, -1, …"""
         wanted = wanted.replace("#", ".")
         candidate = wanted
         if self._taken(candidate):
@@ -78,7 +78,7 @@ class IdStore:
 
 
 def assign(element: etree._Element, store: IdStore, previous: etree._Element | None = None) -> None:
-    """Give every element below and including `element` its id, keeping those of the `previous` version."""
+    """Generate the missing ids in an XML tree, reusing those from the object's previous version."""
     for inner in element.iter(etree.Element):
         if inner.get("id") and inner.tag not in _NEVER:
             store.add(inner.get("id", ""))

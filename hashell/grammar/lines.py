@@ -44,7 +44,7 @@ class Word:
         return self._line.text[self.offset : self.offset + self.width]
 
     def place_at(self, offset: int) -> Place:
-        """Return the source location of a character of `typed`."""
+        """Return the source location of the character at an offset in this word, before quote removal."""
         return self._line.place(self.offset + offset)
 
     def named(self, text: str) -> Word:
@@ -201,9 +201,9 @@ _QUOTED_ARGUMENTS = re.compile(r"""((?:[\w$#.:-]+=)?(?:"[^"\s]*"|'[^'\s]*'))\0|(
 
 
 def words_as_line(words: list[str], *, parse_quotes: bool = False) -> LogicalLine:
-    """Return the logical line made of command-line arguments.
+    """Join command-line arguments into one statement line, quoting them as needed.
 
-    parse_quotes: quotes around a whole value are syntax, as `crm configure $line` in a shell script needs.
+    parse_quotes: treat quotes around a whole value as syntax, as `crm configure $line` in a shell script needs.
     """
     if parse_quotes:
         found = _QUOTED_ARGUMENTS.findall("".join(f"{word}\0" for word in words))

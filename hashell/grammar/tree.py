@@ -151,7 +151,10 @@ def keyword_of(element: etree._Element) -> str:
 
 
 def keyword_of_xml(element: etree._Element, keyword: str) -> str:
-    """Return the keyword for an `xml` statement that omits its section. `keyword` is the default for its tag."""
+    """Return the statement keyword for a raw XML object, telling `op_defaults` from `rsc_defaults`.
+
+    Both use <meta_attributes>. For any other tag, the given keyword is returned.
+    """
     if element.tag != "meta_attributes":
         return keyword
     return "op_defaults" if element.xpath(".//op_expression") else "rsc_defaults"

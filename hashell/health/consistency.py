@@ -1,4 +1,4 @@
-"""Health checks of what must be equal on all nodes: secrets, keys, corosync.conf and the release."""
+"""Health checks that secrets, keys, corosync.conf and the hashell version are the same on all nodes."""
 
 from __future__ import annotations
 
@@ -51,7 +51,10 @@ def check_secrets(context: Context) -> list[Check]:
 
 
 def check_keys(context: Context) -> Iterator[Check]:
-    """Compare the key files. A node with another key works until its next restart."""
+    """Check that all nodes have the same authentication key files.
+
+    A node with a different key works only until its next restart.
+    """
     members = _select_hosts(context, "member", "voter")
     if members and context.conf and (path := find_authkey(context.settings, context.conf)):
         yield from _conclude(context, "keys", list(compare_key(members, path)), "the nodes have the same authkey")
@@ -110,6 +113,9 @@ def _select_hosts(context: Context, *kinds: str) -> dict[str, Host]:
 
 
 def _conclude(context: Context, id: str, found: list[Check], message: str) -> list[Check]:
-    """Claim equality only if every node was compared. Other checks report the nodes that were not."""
+    """Return a consistency check's findings, adding an OK result only if all nodes were compared and agree.
+
+    Other checks report the nodes that could not be compared.
+    """
     names = {node.name for node in context.board.nodes if node.kind == "member"} | dict(context.board.voters).keys()
     return conclude(id, found, message) if names <= context.hosts.keys() else found

@@ -26,14 +26,14 @@ _HOST_TIMEOUT = 15.0
 
 @dataclass(frozen=True)
 class Scope:
-    """Selects the checks that reach beyond the local host."""
+    """Options that select whether health checks contact other nodes and fence devices."""
 
     peers: bool = True  #: log in to the other nodes
     devices: bool = True  #: ask the fence devices for the power state
 
 
 class Context:
-    """Reads the cluster once. Raises HashellError if its CIB is unavailable."""
+    """The cluster state that all health checks share, read once. Raises HashellError without a CIB."""
 
     def __init__(self, connection: Connection, scope: Scope) -> None:
         self.connection, self.scope = connection, scope
@@ -53,7 +53,7 @@ class Context:
 
     @property
     def has_real_hosts(self) -> bool:
-        """Return whether the cluster is neither a file nor embedded."""
+        """Return whether this is a live cluster on real hosts, rather than a CIB file or an embedded cluster."""
         return self.is_live and not self.settings.embedded
 
     @cached_property
@@ -68,12 +68,15 @@ class Context:
 
     @cached_property
     def access(self) -> dict[str, Host | str]:
-        """Return the host of each online node in scope, or the reason why it cannot be inspected."""
+        """Map each online node to be checked to a `Host` for running commands, or to why it is inaccessible."""
         names = [n for n in self.list_online("member", "remote", "voter") if self.scope.peers or n == self.local_name]
         return self.connect(names, _HOST_TIMEOUT)
 
     def connect(self, names: list[str], timeout: float) -> dict[str, Host | str]:
-        """Return each node's host, with `timeout` in seconds for a command, or the reason why the login failed."""
+        """Test the login to each node, and map its name to a `Host` or to the error message.
+
+        `timeout` limits each command on the host, in seconds.
+        """
         if os.geteuid() and not self.settings.embedded:
             return dict.fromkeys(names, "this needs root")
         nodes = Nodes.find(self.cib, self.settings)

@@ -1,4 +1,4 @@
-"""The health check that asks each fence device about its targets, from nodes that would survive those targets."""
+"""The health check that each node's fence devices can be reached from the other nodes."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _PASSIVE = (WATCHDOG_AGENT, "fence_lease", "fence_kdump")
 
 
 def check_fence_devices(context: Context) -> list[Check]:
-    """Check that for each online node and each of its devices, another node gets an answer. Nothing is switched."""
+    """Check that each online node's fence devices answer a query from another node. No node is fenced."""
     if not (context.is_live and context.scope.devices and context.board.stonith_enabled):
         return []
     if any(n.state == "UNCLEAN" for n in context.board.nodes) or any(
@@ -63,7 +63,10 @@ def check_fence_devices(context: Context) -> list[Check]:
 
 
 def assess(target: NodeFencing, attempts: dict[FenceDevice, list[Check]]) -> Iterator[Check]:
-    """Yield the failed attempts for one target. A failure is only a note if another survivor reached the device."""
+    """Yield health results for the failed queries to one node's fence devices.
+
+    A failure is downgraded to a note if another node reached the same device.
+    """
     failed = [device for device, checks in attempts.items() if checks and checks[-1].state is not State.OK]
     for device, checks in attempts.items():
         if device not in failed:
@@ -96,7 +99,7 @@ def _try_survivors(
 
 
 async def query_device(source: Source, device: str, target: str) -> tuple[State, str]:
-    """Have one node's fencer ask a device about an online target, and return the verdict with its reason."""
+    """Query a fence device about an online node from another node, and return the health state and reason."""
     try:
         cluster = await open_cluster(source)
         try:

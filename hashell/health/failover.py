@@ -72,5 +72,8 @@ def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[
 
 
 def _is_bundle_down(bundle: Resource, outcome: Outcome, survival: Survival) -> bool:
-    """Return whether no replica is left. Unlike the instances of a clone, each replica has names of its own."""
+    """Return whether a simulated node loss leaves no replica of a bundle running.
+
+    Unlike clone instances, replicas have distinct resource ids.
+    """
     return all(leaf.display_id() in outcome.down for leaf in bundle.leaves() if survival.places.get(leaf.display_id()))

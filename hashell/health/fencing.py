@@ -15,7 +15,10 @@ from hashell.status.board.fencing_problems import nodes_with_failed_devices
 
 
 def check_fencing(context: Context) -> Iterator[Check]:
-    """Report how nodes are fenced. Nodes that cannot be fenced are among the problems of `status` instead."""
+    """Check that a fencing method is configured, and whether two nodes could fence each other at once.
+
+    Individual nodes that cannot be fenced are reported by the status check instead.
+    """
     board = context.board
     if has_fence_device(context.query):
         if not board.unfenced and not nodes_with_failed_devices(board):

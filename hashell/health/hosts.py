@@ -48,7 +48,10 @@ def check_hosts(context: Context) -> Iterator[Check]:
 
 
 def inspect_hosts(context: Context, access: Mapping[str, Host | str]) -> tuple[list[Check], set[str]]:
-    """Return the results that are not OK, and the ids of the checks made. `access` is from `Context.connect`."""
+    """Run the host checks in parallel; return the results that are not OK and the ids of the checks run.
+
+    `access` maps each node to its host or its login error.
+    """
     hosts = {node: host for node, host in access.items() if isinstance(host, Host)}
     plans = {node: list(_list_requirements(context, node, host)) for node, host in hosts.items()}
 
@@ -102,7 +105,10 @@ def _is_address(text: str) -> bool:
 
 
 def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]:
-    """Run all tests in one login, and yield a result for each that did not pass. Raises HashellError."""
+    """Test a host's requirements in one shell session, and yield a result for each that did not pass.
+
+    Raises HashellError.
+    """
     tests = {test: str(number) for number, test in enumerate(dict.fromkeys(each.test for each in requirements))}
     lines = [f"o=$( ({test}) </dev/null); printf '%s ' {_MARK} {n} $? $o; echo" for test, n in tests.items()]
     result = host.run("sh -s", "\n".join(["set -f; PATH=$PATH:/usr/sbin:/sbin", *lines, ""]).encode())
@@ -118,7 +124,7 @@ def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]
 
 
 def check_clock(host: Host, node: str) -> Iterator[Check]:
-    """Report a clock that differs from the local one by more than the login can explain. Raises HashellError."""
+    """Report clock skew between a node and this host, allowing for ssh latency. Raises HashellError."""
     before, answer, after = time.time(), last_line(host.run("date +%s").stdout), time.time()
     if not answer.isdecimal():
         yield Check("clocks", State.UNKNOWN, f"cannot read the clock of {node}", node=node)

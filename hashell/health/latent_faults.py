@@ -18,7 +18,7 @@ _MAX_HOSTS = 8
 
 
 def find_latent_faults(connection: Connection, subject: str) -> list[Check]:
-    """Return the problems that the hosts reveal about a node or resource. Only root can inspect them."""
+    """Inspect the hosts for problems with a node or resource that the CIB does not show. This needs root."""
     try:
         return [] if os.geteuid() else inspect_subject(Context(connection, Scope(peers=False)), subject)
     except HashellError:
@@ -26,9 +26,9 @@ def find_latent_faults(connection: Connection, subject: str) -> list[Check]:
 
 
 def inspect_subject(context: Context, subject: str) -> list[Check]:
-    """Inspect a node, or the nodes that may run a resource. Raises HashellError.
+    """Run the host checks on a node, or on the nodes that may run a resource, and return its problems.
 
-    A resource with a recorded failure is skipped, because the failure has evidence of its own and must come first.
+    A resource with a recorded failure is skipped, because that failure must be reported first. Raises HashellError.
     """
     online, resources = context.list_online("member", "remote", "voter"), members(context.cib, subject)
     if subject in online:

@@ -65,7 +65,10 @@ def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterato
 
 
 def check_lease(context: Context) -> Iterator[Check]:
-    """Report blocked and duplicate addresses. Having no lease is only a note: failover then waits for fencing."""
+    """Report virtual IPs that are duplicated or blocked by the fencing lease.
+
+    Having no lease is only a note: failover then waits for fencing.
+    """
     if context.settings.embedded:
         message = "embedded nodes share one host and have no lease: resources fail over only after fencing"
         yield Check("lease", State.NOTE, message)

@@ -42,14 +42,20 @@ _MOUNTS = {"Filesystem": "directory", "symlink": "link"}
 
 
 class Requirement(NamedTuple):
-    """A shell command that succeeds if the requirement is met, and may otherwise print a detail for `failure`."""
+    """A prerequisite on a host: a shell test, and the health result to report if the test fails.
+
+    The output of a failed test is appended to the message.
+    """
 
     test: str
     failure: Check
 
 
 class Requirements:
-    """Lists the requirements of one node. `attributes` are the node's, for parameters that depend on rules."""
+    """Builds the shell tests for the agents, tools and files that one node needs for its resources.
+
+    `attributes` are the node attributes, for parameters that depend on rules.
+    """
 
     def __init__(
         self, query: CibQuery, settings: NodeSettings, node: str, attributes: Mapping[str, str], tools: Path = SBIN
@@ -69,7 +75,10 @@ class Requirements:
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
-        """Yield the requirements of a top-level resource. The contents of a bundle belong to its image."""
+        """Yield the host prerequisites of a top-level resource.
+
+        The resource inside a bundle is skipped, because the container image provides for it.
+        """
         if resource.tag == "bundle":
             for tag in (str(each.tag) for each in resource.iterchildren("docker", "podman")):
                 yield self._require("tools", resource, f"command -v {tag} || false", tag)
@@ -124,7 +133,10 @@ class Requirements:
             yield self._require("files", primitive, test, f"the network interface {nic}", "configure it there")
 
     def _require_path(self, primitive: _Element, word: str, flag: str, name: str, unless: str) -> Requirement:
-        """Require the path in the shell word `word`, unless it is on storage that moves with the resources."""
+        """Return a shell test that a path needed by a resource exists on the node.
+
+        Paths on file systems that the cluster mounts are exempt. `word` is the path as a shell expression.
+        """
         mounted = "".join(f'"$(realpath -m {quote(path)})"/*) exit 0;; ' for path in self._mounts if path)
         test = (
             f'p={word}; test -z "$p" && exit; test {flag} "$p" && exit; {unless} && exit; '

@@ -20,7 +20,7 @@ class State(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """One result. `id` is stable and names the kind of check; several results can share it."""
+    """The result of a health check. `id` is the stable name of the check; several results can share it."""
 
     id: str
     state: State
@@ -47,7 +47,7 @@ class Check:
 
     @classmethod
     def from_dict(cls, fields: Mapping[str, str]) -> Check:
-        """Reverse `as_dict`. Raises KeyError or ValueError."""
+        """Create a health check result from its dictionary form. Raises KeyError or ValueError."""
         texts = (fields[name] for name in ("message", "advice", "node", "resource"))
         return cls(fields["id"], State(fields["state"]), *texts)
 
@@ -58,7 +58,7 @@ class Check:
 
 @dataclass(frozen=True)
 class Report:
-    """The results of one run."""
+    """The results of one run of all health checks."""
 
     checks: tuple[Check, ...]
 
@@ -78,6 +78,6 @@ class Report:
 
 
 def conclude(id: str, findings: Iterable[Check], message: str) -> list[Check]:
-    """Return `findings`, preceded by an OK result with `message` unless one is a problem or unknown."""
+    """Return a health check's findings, with an OK result added first if none is a problem or unknown."""
     found = tuple(findings)
     return [Check(id, State.OK, message), *found] if Report(found).state is State.OK else list(found)

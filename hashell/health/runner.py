@@ -48,7 +48,7 @@ def check_health(connection: Connection, scope: Scope | None = None) -> Report:
 
 
 def run_checks(context: Context) -> Iterator[Check]:
-    """Yield the results of all checks. A check that fails is unknown, and does not prevent the others."""
+    """Yield the results of all health checks. One that raises an error counts as unknown; the rest still run."""
     if context.board.partial:
         message = "ACLs hide part of the cluster from you, so its health is unknown"
         yield Check("status-cluster", State.UNKNOWN, message, "see `help Security`")

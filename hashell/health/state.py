@@ -30,7 +30,7 @@ _SAFEGUARDS = {
 
 
 class _NoDialogue:
-    """Lets a workspace validate without a user."""
+    """A silent stand-in for the user interface, for validating the configuration non-interactively."""
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         """Discard progress messages."""

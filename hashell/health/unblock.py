@@ -1,4 +1,7 @@
-"""Ends wait_for_all safely: the missing nodes are fenced or confirmed down before the partition gains quorum."""
+"""Safe override of the `wait_for_all` quorum option, so that a cluster can start with nodes missing.
+
+The missing nodes are fenced or confirmed down before the partition gains quorum.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,10 @@ _CONFIRM = "make sure that {} is powered off, then run `cluster unblock --confir
 
 @dataclass(frozen=True)
 class UnblockPlan:
-    """The nodes that must be down. With `is_confirmed`, the user vouches for that and no fence device is used."""
+    """The missing nodes that must be fenced before the `wait_for_all` quorum option is overridden.
+
+    With `is_confirmed`, the user vouches that they are down and no fence device is used.
+    """
 
     source: LiveSource
     nodes: tuple[str, ...]
@@ -38,7 +44,10 @@ class UnblockPlan:
 
 
 async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> UnblockPlan | None:
-    """Return the plan, or None if the partition has quorum. Raises HashellError if it is unsafe or would not help."""
+    """Determine which nodes to fence to override `wait_for_all`; return None if there is quorum already.
+
+    Raises HashellError if the override is unsafe or would not help.
+    """
     source = cluster.source
     if not isinstance(source, LiveSource):
         raise HashellError(NeedsLiveCluster(what="ending wait_for_all"))
@@ -65,7 +74,10 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
 
 
 async def unblock(cluster: Cluster, plan: UnblockPlan, report: Callable[[str], None]) -> None:
-    """Carry out a plan, and return once the DC is acting. Raises HashellError; a failed fencing starts nothing."""
+    """Fence the missing nodes or confirm them down, cancel `wait_for_all`, and wait until the DC acts.
+
+    Raises HashellError. If fencing fails, no resource is started.
+    """
     await _wait_until(cluster, lambda board: bool(board.dc), "the election of a DC", report)
     current = await plan_unblock(cluster, is_confirmed=plan.is_confirmed)
     if current is None:

@@ -19,6 +19,6 @@ class CommandTraits:
 
     @property
     def subject(self) -> str:
-        """The command's target, which the user must type when `yes` is not enough confirmation."""
+        """The name of the command's target, which the user must type to confirm a dangerous command."""
         plain = [word for word in self.arguments if not word.startswith("-")]
         return plain[-1] if plain else self.name.rpartition(" ")[2]

@@ -120,7 +120,10 @@ class Event:
 
 
 def encode_line(message: str, event: Event | None) -> str:
-    """Append an event to a log message. A marker inside the text is defused, so that quoted text cannot forge one."""
+    """Append a machine-readable event to a log message.
+
+    An event separator already in the message is altered, so that quoted text cannot forge an event.
+    """
     message = message.replace(MARKER, " | event =")
     if event is None:
         return message

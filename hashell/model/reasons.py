@@ -1,4 +1,4 @@
-"""The catalogue of values for `reason`, the stable cause of a diagnostic in JSON output.
+"""The stable error identifiers that appear in the `reason` field of JSON output.
 
 Scripts depend on these names: add new ones freely, but never rename or remove one.
 """
@@ -243,5 +243,5 @@ _BY_CODE = {
 
 
 def derive_reason(code: str, class_name: str) -> str:
-    """Return the reason of a diagnostic class with one cause: by default its name, as in `no-such-object`."""
+    """Return the JSON `reason` identifier for a diagnostic class: by default its name in kebab case."""
     return _BY_CODE.get(code) or re.sub(r"(?<=.)(?=[A-Z])", "-", class_name).lower()

@@ -1,6 +1,6 @@
-"""Translation of the shell commands in remedy texts for each front end.
+"""Adapts the commands suggested in error hints to the user interface that shows them.
 
-A remedy quotes a command in backticks, which a front end may replace, for example with a key binding. The surrounding
+A hint quotes a command in backticks, which a front end may replace, for example with a key binding. The surrounding
 words must fit either form, as in "`configure edit web` opens it".
 """
 
@@ -18,7 +18,7 @@ def commands_in(text: str) -> list[str]:
 
 
 def translate_commands(text: str, called: Callable[[str], str]) -> str:
-    """Replace each backtick-quoted command in a text with `called(command)`.
+    """Replace each backtick-quoted command in a hint with the wording that a callback returns for it.
 
     A preceding "run" becomes "use" if the replacement is not a command, as in "use key c".
     """

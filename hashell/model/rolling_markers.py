@@ -31,7 +31,7 @@ class RollingMarker:
 
     @property
     def command(self) -> str:
-        """The command that resumes the operation."""
+        """The command that resumes the interrupted rolling upgrade or migration."""
         return command(self.work)
 
 

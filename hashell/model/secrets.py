@@ -40,7 +40,7 @@ def is_secret(name: str) -> bool:
 
 
 def has_secrets(cib: _Element) -> bool:
-    """Check cheaply whether the configuration has any PLACEHOLDER."""
+    """Return whether any value in the configuration is `lrm://`, the placeholder for a stored secret."""
     return cib.find(f"configuration//nvpair[@value='{PLACEHOLDER}']") is not None
 
 

@@ -1,6 +1,7 @@
-"""Every wait after which the cluster assumes that a lost node has stopped. All times are seconds.
+"""Formulas for how long the cluster must wait before it assumes that a lost node has stopped.
 
-docs/internals/timing.md derives each formula. A change here, or a new shortcut anywhere, belongs in that argument.
+All times are seconds. docs/internals/timing.md derives each formula; update it for any change here, or any new way of
+shortening a wait.
 """
 
 from __future__ import annotations
@@ -46,12 +47,12 @@ def allows_shortcuts(token: float, consensus: float) -> bool:
 
 
 def compute_least_grace(nodes: int) -> float:
-    """Return the time that `nodes` nodes need to exchange join messages."""
+    """Return the minimum time, in seconds, that a cluster of this size needs to exchange join messages."""
     return max(_LEAST_GRACE, _GRACE_PER_NODE * nodes)
 
 
 def compute_grace(token: float, nodes: int) -> float:
-    """Return how long an unresponsive node may still answer once a majority agrees on a new membership."""
+    """Return the seconds to wait for an unresponsive node after a majority agrees on a new membership."""
     return max(token / _GRACE_PARTS, compute_least_grace(nodes))
 
 
@@ -66,7 +67,7 @@ class RingTiming:
 
     @classmethod
     def from_cmap(cls, values: Mapping[str, object]) -> RingTiming:
-        """Build the timing from the values of `CMAP_KEYS`."""
+        """Read the membership timeouts from values in Corosync's configuration map (cmap)."""
 
         def read(key: str, default_ms: int = 0) -> float:
             return (integer(str(values.get(key) or "")) or default_ms) / 1000
@@ -76,23 +77,26 @@ class RingTiming:
 
     @property
     def detection(self) -> float:
-        """The longest time from a node's last packet from the majority until it knows that it has lost quorum."""
+        """The longest time that a node needs to notice its loss of quorum after being cut off from the majority."""
         return max(self.token, self.consensus) + self.consensus + self.token / _GRACE_PARTS + self.quorum_device
 
     @property
     def head_start(self) -> float:
-        """The longest time by which the majority learns of the split of a stable ring before the minority does."""
+        """The longest time by which the majority can detect a network split earlier than the minority.
+
+        It assumes that the membership was stable before the split.
+        """
         shortcut = self.token + self.consensus if allows_shortcuts(self.token, self.consensus) else 0.0
         return max(shortcut, self.hold) + self.quorum_device
 
 
 def compute_watchdog_timeout(option: float) -> int:
-    """Return the timeout of hashelld's own watchdog for a `stonith-watchdog-timeout` of `option`."""
+    """Return the timeout of hashelld's own watchdog: half of `stonith-watchdog-timeout`, in whole seconds."""
     return int(option // 2)
 
 
 def compute_self_fencing_wait(option: float, watchdog: float, detection: float) -> float:
-    """Return how long after a node has left the membership its watchdog has certainly reset it.
+    """Return the seconds to wait after a node leaves the membership until its watchdog must have reset it.
 
     `option` is `stonith-watchdog-timeout`. `watchdog` is the timeout that the node announced, or 0.
     """
@@ -100,12 +104,12 @@ def compute_self_fencing_wait(option: float, watchdog: float, detection: float) 
 
 
 def compute_least_watchdog_option(ring: RingTiming, watchdog: float) -> float:
-    """Return the least `stonith-watchdog-timeout` for a Pacemaker fencer, which waits for nothing else."""
+    """Return the minimum safe `stonith-watchdog-timeout` for Pacemaker's fencer, which adds no margin."""
     return ring.head_start + SBD_LAG + watchdog
 
 
 def compute_least_msgwait(ring: RingTiming, watchdog: float) -> float:
-    """Return the least sbd `msgwait` that outlasts a node which loses its disks and its network together."""
+    """Return the minimum sbd `msgwait` within which a node that loses both disks and network resets itself."""
     if ring.quorum_device > watchdog:  # sbd then distrusts quorum, and never lets a node survive without its disks
         return SBD_LAG + watchdog
     return ring.head_start + SBD_LAG + watchdog
@@ -117,18 +121,18 @@ def compute_sbd_agent_timeout(msgwait: int) -> int:
 
 
 def compute_least_acquire_after(release: float) -> float:
-    """Return the least booth `acquire-after` for a site that needs `release` to give up a ticket's resources."""
+    """Return the minimum safe booth `acquire-after`, given the seconds needed to stop a ticket's resources."""
     return BOOTH_SKEW + release
 
 
 def compute_report_delay(lease: float) -> float:
-    """Return how long the survivors delay the report of a loss so that a lease of length `lease` has expired."""
+    """Return the seconds to wait before reporting a node as lost, so that its fencing lease has expired."""
     return lease / LEASE_SHARE
 
 
 def compute_kernel_deadline(end: float, now: float, kernel_now: float) -> float:
-    """Convert the end of a lease to a kernel clock value that is reached no later, however that clock is slewed.
+    """Convert a fencing lease's expiry time to a deadline on the kernel clock.
 
-    `kernel_now` must have been read before `now`.
+    The deadline is never late, however that clock is slewed. `kernel_now` must have been read before `now`.
     """
     return kernel_now + (end - now) * SLEWED_RATE

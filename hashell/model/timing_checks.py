@@ -1,4 +1,4 @@
-"""Checks of a cluster's timeouts against the inequalities of docs/internals/timing.md."""
+"""Checks that fencing, SBD and ticket timeouts are safe together (docs/internals/timing.md)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _DEFAULT_OPERATION_TIMEOUT = 20.0
 
 
 class UnsafeTiming(Diagnostic):
-    """With these timeouts a resource can run twice, or fencing cannot succeed."""
+    """A diagnostic for timeouts that could let a resource run twice or prevent fencing from succeeding."""
 
     code: ClassVar[str] = "H552"
     severity: ClassVar[Severity] = Severity.WARNING
@@ -45,7 +45,10 @@ class SbdDevice:
 
 @dataclass(frozen=True)
 class TimingSettings:
-    """Everything in a CIB that a time-based decision depends on. All defaults mean that there is nothing to check."""
+    """The watchdog, SBD and ticket settings from a CIB that the timeout safety checks need.
+
+    If all fields have their defaults, there is nothing to check.
+    """
 
     watchdog_option: str = ""  #: the value of `stonith-watchdog-timeout`, if watchdog fencing is in use
     ignores_quorum: bool = False
@@ -75,7 +78,7 @@ class NodeTiming:
 
 
 def read_settings(query: CibQuery) -> TimingSettings:
-    """Extract the settings that `find_hazards` checks."""
+    """Read the watchdog, SBD and ticket settings for the timeout safety checks from a CIB."""
     tickets = tuple(sorted(_measure_tickets(query).items()))
     if not is_fencing_enabled(query):
         return TimingSettings(tickets=tickets)
@@ -103,7 +106,7 @@ def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
 
 
 def _measure_tickets(query: CibQuery) -> dict[str, float]:
-    """Return, by ticket, the longest time that one of its constraints may take to react to its loss."""
+    """Map each ticket to the longest time, in seconds, that its loss-policy can take to carry out."""
     found: dict[str, float] = {}
     for constraint in query.root.iter("rsc_ticket"):
         policy, ticket = constraint.get("loss-policy", "stop"), constraint.get("ticket", "")
@@ -132,7 +135,7 @@ def _measure_release(query: CibQuery, name: str, *, demote_only: bool) -> float:
 
 
 def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTiming]:
-    """Return each combination of timeouts that breaks the safety argument."""
+    """Return each combination of timeouts that could let a resource run twice or make fencing fail."""
     found = list(_check_watchdog(settings, node)) if settings.watchdog_option else []
     for device in settings.sbd_devices:
         for disk in node.disks.get(device.id, ()):

@@ -19,6 +19,6 @@ def format_unresponsive(silent: Mapping[str, int]) -> str | None:
 
 
 def parse_unresponsive(value: str) -> dict[str, int]:
-    """Parse the attribute into daemon names and the epoch times since which they are unresponsive."""
+    """Parse the node attribute that lists unresponsive daemons into names and start times (epoch seconds)."""
     pairs = (word.partition("=") for word in value.split())
     return {daemon: integer(since) for daemon, _, since in pairs}

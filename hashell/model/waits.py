@@ -36,7 +36,7 @@ class WaitReason(StrEnum):
 
 
 class Expiry(StrEnum):
-    """The consequence of reaching a wait's deadline."""
+    """The action that the DC takes when it times out waiting for an event."""
 
     PROCEED = "proceed"
     RETRY = "retry"
@@ -47,9 +47,10 @@ class Expiry(StrEnum):
 
 @dataclass(frozen=True)
 class Wait:
-    """One wait. `reason` and `expiry` are plain strings, because a newer DC may send other values.
+    """An event that the DC is waiting for, with its deadline and the resources that it delays.
 
-    Times are seconds relative to the DC's reply, so the nodes' clocks need not agree.
+    `reason` and `expiry` are plain strings, because a newer DC may send other values. Times are seconds relative to the
+    DC's reply, so the nodes' clocks need not agree.
     """
 
     reason: str
@@ -63,7 +64,7 @@ class Wait:
 
 
 def encode_waits(waits: Iterable[Wait]) -> etree._Element:
-    """Return the `<waits>` element of a ping reply."""
+    """Serialize the DC's reasons for delaying work as the `<waits>` element of its ping reply."""
     root = etree.Element(WAITS)
     for wait in waits:
         element = etree.SubElement(root, "wait", reason=wait.reason, expiry=wait.expiry, operation=wait.operation)
@@ -76,7 +77,7 @@ def encode_waits(waits: Iterable[Wait]) -> etree._Element:
 
 
 def decode_waits(reply: etree._Element) -> tuple[Wait, ...]:
-    """Return the waits in a ping reply. Pacemaker and hashell 1.0 send none."""
+    """Parse the DC's reasons for delaying work from its ping reply. Pacemaker and hashell 1.0 send none."""
     return tuple(
         Wait(
             element.get("reason", ""),

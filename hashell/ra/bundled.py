@@ -64,7 +64,7 @@ def command(path: Path, python: str) -> list[str]:
 
 
 def implied_parameters(path: Path) -> dict[str, str]:
-    """Return the parameters that a bundled agent implies, unlike the system agent of the same name."""
+    """Return the parameter defaults in which a bundled agent differs from the system agent of the same name."""
     return {"nodad": "true"} if path == AGENTS / "ocf/IPaddr2" else {}
 
 

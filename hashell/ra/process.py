@@ -73,7 +73,10 @@ class ProcessResult:
 
 @contextlib.contextmanager
 def _usual_priority() -> Iterator[None]:
-    """Keep processes started in the block from inheriting a raised priority, since agents start long-lived servers."""
+    """Keep processes started in the `with` block from inheriting the daemon's raised scheduling priority.
+
+    Agents start long-lived servers, which would keep it.
+    """
     if os.getpriority(os.PRIO_PROCESS, 0) >= 0:
         yield
         return
@@ -146,7 +149,7 @@ class RunningProcess:
 
     @classmethod
     async def begin(cls, argv: Sequence[str], **options: Any) -> RunningProcess:
-        """Call `start`, retrying for a few seconds while the system is out of processes, memory or descriptors.
+        """Start a process, retrying for a few seconds while the system is out of PIDs, memory or descriptors.
 
         Otherwise a healthy resource would appear failed, and a failed stop gets the node fenced.
         """

@@ -15,7 +15,7 @@ _DISTINCTIVE_LENGTH = 4
 
 
 def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -> str:
-    """Hide the values of parameters with names such as `password`, and the `stored` secrets, wherever they occur."""
+    """Redact stored CIB secrets, and the values of parameters such as `password`, in an agent's output."""
     named = [value for name, value in params.items() if is_secret(name) and boolean(value) is None]
     parts = {line.strip() for value in (*named, *stored) for line in value.splitlines()} - {"", PLACEHOLDER}
     for part in sorted(parts, key=lambda part: (-len(part), part)):

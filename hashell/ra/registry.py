@@ -64,7 +64,7 @@ def standard_classes(
 
 
 class MetadataTexts(Protocol):
-    """A cache of agent metadata XML, each entry with the agent's stamp at the time."""
+    """A cache of agent metadata XML. Each entry has a fingerprint of the agent, to detect stale entries."""
 
     def get(self, agent: AgentId, /) -> tuple[object, str] | None: ...
 
@@ -157,7 +157,7 @@ class AgentRegistry:
             ) from None
 
     def read_secrets(self, job: AgentJob) -> list[str]:
-        """Return the values that replace the job's `lrm://` parameters, as far as this node has them."""
+        """Return the locally stored secret values for an action's `lrm://` parameters, omitting missing ones."""
         values: list[str] = []
         for name, value in job.params.items():
             if value == PLACEHOLDER and self._secrets is not None:

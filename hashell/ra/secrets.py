@@ -27,13 +27,13 @@ def secrets_folder(state_dir: Path) -> Path:
 
 
 def encode_secret(value: str) -> tuple[bytes, bytes]:
-    """Return the contents of the value file and of the checksum file."""
+    """Return the contents of the two files that store a secret: its value and its MD5 checksum."""
     data = value.encode()
     return data + b"\n", hashlib.md5(data, usedforsecurity=False).hexdigest().encode() + b"\n"
 
 
 def decode_secret(data: bytes, sign: bytes) -> str | None:
-    """Return the value in these file contents, or None if it is damaged."""
+    """Return a secret's value from the contents of its value and checksum files, or None if it is damaged."""
     try:
         text = data.decode().removesuffix("\n")
     except UnicodeDecodeError:

@@ -24,7 +24,10 @@ log = logging.getLogger(__name__)
 
 
 def extend_ordering(drop_ins: Iterable[Path]) -> bool:
-    """Add all cluster units to the drop-ins that name Pacemaker. Return whether systemd needs a reload."""
+    """Extend systemd drop-ins that order a unit against Pacemaker to cover all cluster units.
+
+    Returns whether systemd needs a reload.
+    """
     changed = False
     for path in drop_ins:
         try:
@@ -41,7 +44,10 @@ def extend_ordering(drop_ins: Iterable[Path]) -> bool:
 
 
 async def order_containers() -> None:
-    """Extend the drop-ins that the podman agent writes for `drop_in_dependency`, and have systemd read them."""
+    """Keep podman containers running at system shutdown until the cluster stops them.
+
+    This extends the systemd drop-ins that the podman agent writes for `drop_in_dependency`, and reloads them.
+    """
     if not extend_ordering(_TRANSIENT_UNITS.glob("libpod-*.scope.d/dep.conf")):
         return
     bus = SystemBus()

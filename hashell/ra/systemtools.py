@@ -1,4 +1,7 @@
-"""Launchers for hashell's cluster tools at the paths of the real ones, where kernel handlers and scripts call them."""
+"""Wrapper scripts that provide hashell's tools at the standard paths of Pacemaker's and Corosync's.
+
+Kernel handlers and scripts call the tools at those paths.
+"""
 
 from __future__ import annotations
 
@@ -19,18 +22,24 @@ _PACKAGED = ", owned by the package hashell-tools"
 
 
 def build_launcher(name: str, python: str, package: Path = TOOLS.parents[1], *, packaged: bool = False) -> str:
-    """Return the script that runs a tool from the `hashell` directory `package`, whatever the caller's PATH is."""
+    """Return a shell script that runs one of hashell's cluster tools independently of the caller's PATH.
+
+    package: the directory of the `hashell` Python package.
+    """
     command = shlex.join([python, "-I", "-S", str(package / "agenttools/call.py"), name])
     return f'{_HEADER}{_PACKAGED * packaged}\nexec {command} "$@"\n'
 
 
 def is_real_tool(name: str, directory: Path = SBIN) -> bool:
-    """Return whether Pacemaker's or Corosync's own program is installed, as opposed to a launcher or nothing."""
+    """Return whether a tool is installed as Pacemaker's or Corosync's own program, not a hashell wrapper."""
     return (directory / name).exists() and not _starts_with(directory / name, _HEADER)
 
 
 def install(python: str, directory: Path = SBIN) -> list[str]:
-    """Create or renew the launchers, and return their names. Any other file is left alone. Raises OSError."""
+    """Install or update the wrapper scripts for hashell's cluster tools, and return their names.
+
+    Other files are never overwritten. Raises OSError.
+    """
     from hashell.atomicfile import write_atomically
 
     names = [name for name in NAMES if not os.path.lexists(directory / name) or _is_unpackaged(directory / name)]
@@ -40,7 +49,7 @@ def install(python: str, directory: Path = SBIN) -> list[str]:
 
 
 def remove(directory: Path = SBIN) -> list[str]:
-    """Delete the launchers that `install` created, and return their names. Raises OSError."""
+    """Delete the installed wrapper scripts for hashell's cluster tools; return their names. Raises OSError."""
     names = [name for name in NAMES if _is_unpackaged(directory / name)]
     for name in names:
         (directory / name).unlink()

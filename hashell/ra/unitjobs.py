@@ -102,7 +102,7 @@ class UnitJobs:
         return replace(result, reason=reason, output=journal.output)
 
     async def _name_command(self, path: str, setting: str) -> str:
-        """Return `ExecStartPre=/usr/sbin/nginx`, without the arguments, which may be secret.
+        """Return a unit's failed command as SETTING=PROGRAM, omitting the arguments, which may be secret.
 
         systemd forgets the exit statuses at a reload. If several programs remain possible, only the setting is named.
         """
@@ -250,7 +250,10 @@ class UnitJobs:
     async def _run_and_verify(
         self, member: str, path: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
     ) -> OperationResult:
-        """Run a job that must leave the unit active. A reload must also succeed, since the unit stays active anyway."""
+        """Run a systemd job, and report success only if the unit is active afterwards.
+
+        For a reload, the job's result is checked too, because a failed reload leaves the unit active.
+        """
         result = await self._job(member, unit, look, meanwhile)
         state = await self._wait_for_stable_state(path, look)
         if state in _RUNNING and (member != "ReloadUnit" or result in ("done", "")):
@@ -302,7 +305,10 @@ class UnitJobs:
         return self._override_folder / f"{unit}.d" / _OVERRIDE
 
     async def _adopt_overrides(self) -> None:
-        """Update, once, the overrides of units that Pacemaker or an earlier release has started."""
+        """Update the ordering in systemd drop-in files left by Pacemaker or an earlier hashell release.
+
+        Only the first call has an effect.
+        """
         if not self._has_adopted:
             self._has_adopted = True
             if extend_ordering(self._override_folder.glob(f"*.d/{_OVERRIDE}")):
@@ -384,7 +390,7 @@ class UnitJobs:
 
 
 def _check_path(path: str, is_program: bool) -> str:
-    """Return the error that using a file would cause, or ""."""
+    """Return an error message if a path is inaccessible or a program is not executable, else ""."""
     try:
         mode = Path(path).stat().st_mode & 0o777
     except OSError as error:

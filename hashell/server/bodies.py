@@ -37,7 +37,10 @@ class PlanRequest:
 
 @dataclass(frozen=True)
 class ApplyRequest(PlanRequest):
-    """The desired configuration, the disruptions to `allow`, and the id of the plan to `expect`."""
+    """The body of a request to apply a configuration.
+
+    `allow` lists the permitted disruptions, and `expect` is the id of the plan that the client reviewed.
+    """
 
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
@@ -53,7 +56,10 @@ class EditPlanRequest:
 
 @dataclass(frozen=True)
 class EditRequest(EditPlanRequest):
-    """An edited configuration, the disruptions to `allow`, and the id of the plan to `expect`."""
+    """The body of a request to commit an edited configuration.
+
+    `allow` lists the permitted disruptions, and `expect` is the id of the plan that the client reviewed.
+    """
 
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
@@ -61,7 +67,10 @@ class EditRequest(EditPlanRequest):
 
 @dataclass(frozen=True)
 class ActionPlanRequest:
-    """An action. `target` is a node for standby and online, and otherwise a resource."""
+    """The body of a request to preview an action on a node or resource.
+
+    `target` is a node for standby and online, and otherwise a resource.
+    """
 
     action: str = field(metadata={"choices": api.ACTIONS})
     target: str
@@ -70,7 +79,10 @@ class ActionPlanRequest:
 
 @dataclass(frozen=True)
 class ActionRequest(ActionPlanRequest):
-    """An action, and the id of the plan to `expect`."""
+    """The body of a request to run an action on a node or resource.
+
+    `expect` is the id of the plan that the client reviewed.
+    """
 
     expect: str = ""
 

@@ -84,7 +84,10 @@ async def current_view(request: web.Request) -> View:
 
 
 async def run_blocking(request: web.Request, work: Callable[[], T]) -> T:
-    """Run `work` in a worker thread. Raises HttpError if too many requests wait, and in place of HashellError."""
+    """Run a blocking function in a worker thread and return its result.
+
+    Raises HttpError if too many requests are waiting, or if the function raises HashellError.
+    """
     services = request.app[SERVICES]
     if services.queue_slots.locked():
         message = f"{limits.QUEUED_REQUESTS} requests are already in progress"
@@ -97,7 +100,10 @@ async def run_blocking(request: web.Request, work: Callable[[], T]) -> T:
 
 
 async def call_api(request: web.Request, call: Callable[[api.Cluster], T], *, changes: bool = False) -> T:
-    """Run `call` on a connection with the caller's permissions. Without `changes`, it is read-only."""
+    """Call a function with a cluster API connection that has the HTTP client's permissions.
+
+    The connection is read-only unless `changes` is set and the client may make changes.
+    """
     services, caller = request.app[SERVICES], authenticate(request)
     user, read_only = caller.token.user, not (changes and services.may_change(caller))
     await services.watcher.view(user)  # fails at once where a hung daemon would occupy a worker

@@ -58,7 +58,10 @@ async def listen(app: web.Application, host: str, port: int, tls: ssl.SSLContext
 
 
 def cancel_deadline(request: web.Request) -> None:
-    """Keep the request's connection open. From now on, aiohttp's keep-alive timeout applies to it."""
+    """Cancel the timer that closes a new connection if it sends no request.
+
+    From now on, aiohttp's keep-alive timeout applies.
+    """
     transport = request.transport
     if transport is not None and isinstance(connection := transport.get_protocol(), _Connection):
         connection.deadline.cancel()

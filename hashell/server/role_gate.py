@@ -1,4 +1,4 @@
-"""Decides whether this node may claim a role, given recent observations of the cluster. No I/O.
+"""Decides whether to report to load balancers that this node runs a resource in a given role. No I/O.
 
 docs/internals/role-checks.md explains why two nodes cannot claim the promoted role at once.
 """
@@ -15,7 +15,10 @@ HOLD_OFF_FACTOR = 1.1
 
 @dataclass(frozen=True)
 class Observation:
-    """The state of this node. It includes every CIB update that its partition made before `started`."""
+    """A snapshot of this node's resource roles, quorum and fencing lease, for load balancer checks.
+
+    It includes every CIB update that the partition made before the time `started`.
+    """
 
     started: float
     local: LocalRoles
@@ -24,7 +27,7 @@ class Observation:
     is_blocked: bool = False
 
     def find_obstacle(self) -> str:
-        """Return why this node must not claim any role, or ""."""
+        """Return why all load balancer role checks must fail on this node, such as "no-quorum", or ""."""
         if not self.is_quorate:
             return "no-quorum"
         if self.local.unfenced and not self.has_majority:  # with two_node, both sides of a split have quorum
@@ -33,7 +36,10 @@ class Observation:
 
 
 class RoleGate:
-    """Answers role checks from the latest observation, for at most `max_age` seconds after it was started."""
+    """Answers load balancers' checks of resource roles from the latest snapshot of this node's state.
+
+    A snapshot expires `max_age` seconds after its collection began.
+    """
 
     def __init__(self, max_age: float) -> None:
         self.max_age = max_age
@@ -43,7 +49,11 @@ class RoleGate:
         self._held_until: dict[tuple[str, str], float] = {}
 
     def record(self, observation: Observation, now: float) -> None:
-        """Adopt a completed observation. After any interruption, each promotion is held off again."""
+        """Store a new snapshot of this node's state, from which load balancer checks are answered.
+
+        A newly promoted resource is reported only after a delay, which restarts whenever the node's own check has
+        failed.
+        """
         earlier = {} if self.check_node(now) else self._held_until
         end = now + self.max_age * HOLD_OFF_FACTOR
         self._held_until = {each: earlier.get(each, end) for each in observation.local.promotions.items()}
@@ -51,11 +61,11 @@ class RoleGate:
         self._expires = observation.started + self.max_age
 
     def record_disconnect(self) -> None:
-        """Refuse all roles until the next observation."""
+        """Fail all role checks after losing the connection to the daemons, until their state is read again."""
         self._obstacle = "not-connected"
 
     def check_node(self, now: float) -> str:
-        """Return why this node cannot vouch for the cluster's state, or ""."""
+        """Return why this node's view of the cluster is unreliable, such as "stale" or "no-quorum", or ""."""
         return self._obstacle or ("stale" if now >= self._expires else "")
 
     def check_role(self, resource: str, role: str, now: float) -> str:

@@ -1,4 +1,4 @@
-"""Observes the local daemons several times a second, to keep the role gate's answers valid."""
+"""Polls the local daemons several times a second, to keep load balancer role checks up to date."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ log = logging.getLogger(__name__)
 
 
 async def monitor_roles(settings: NodeSettings, gate: RoleGate) -> None:
-    """Feed observations to `gate` until cancelled, reconnecting as needed."""
+    """Poll this node's state for the load balancer role checks until cancelled, reconnecting as needed."""
     reported = ""
     while True:
         try:
@@ -126,7 +126,10 @@ class _Observer:
         return peer
 
     async def _update_roles(self, node: str) -> None:
-        """Derive the roles from a CIB that is at least as new as the local CIB manager's is now."""
+        """Recompute the roles of this node's resources if the CIB has changed.
+
+        The CIB used is at least as new as the local CIB manager's copy at the time of the call.
+        """
         version = CibVersion.of(await self._cib.query(options=CallOption.NO_CHILDREN))
         if version == self._version and not self._changed.is_set():
             return

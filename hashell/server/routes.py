@@ -18,7 +18,10 @@ PUBLIC = "public"
 
 @dataclass(frozen=True)
 class Route:
-    """An operation. `result` is the dataclass of a JSON response, another media type, or None for no body."""
+    """An HTTP endpoint: its method, path, required permission and handler.
+
+    `result` is the dataclass of a JSON response, another media type, or None for no body.
+    """
 
     method: str
     path: str

@@ -118,7 +118,10 @@ class TokenStore:
 
     @contextlib.contextmanager
     def _edit(self) -> Iterator[dict[str, Token]]:
-        """Provide the tokens by name and save them afterwards. A lock keeps a revocation from being overwritten."""
+        """Lock the token file, yield its tokens by name for editing, and save them afterwards.
+
+        The lock keeps a concurrent edit from overwriting a revocation.
+        """
         try:
             with contextlib.suppress(FileExistsError):
                 self.path.parent.mkdir(parents=True)

@@ -51,7 +51,7 @@ class Restriction:
 
 
 def refuse_without_acls(user: str) -> HttpError:
-    """Return the error for a token whose ACL user the cluster would not restrict."""
+    """Return the HTTP error for a token that is tied to an ACL user while ACLs are disabled."""
     message = f"the token is limited to the ACLs of {user}, but this cluster does not enforce ACLs"
     return HttpError(403, "acls-disabled", message, "set enable-acl=true, or create a token without --user")
 
@@ -68,7 +68,10 @@ def find_restriction(cib: etree._Element, user: str) -> Restriction | None:
 
 @dataclass(frozen=True)
 class Backlog:
-    """The most recent of `count` events, as JSON. Event ids are SERIES-NUMBER, and each backlog has its own series."""
+    """A buffer of recent cluster events as JSON, from which a client can resume its event stream.
+
+    `count` includes events already dropped. Event ids are SERIES-NUMBER, and each backlog has its own series.
+    """
 
     series: str
     count: int = 0

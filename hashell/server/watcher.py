@@ -68,7 +68,7 @@ class Watcher:
 
     @contextlib.contextmanager
     def subscribe(self) -> Iterator[asyncio.Event]:
-        """Provide an event that is set after each change."""
+        """Yield an asyncio event that is set whenever the cluster status changes."""
         changed = asyncio.Event()
         self._subscribers.add(changed)
         try:

@@ -48,7 +48,10 @@ def _names_command(session: Session, line: LogicalLine) -> bool:
 
 
 def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
-    """Run the command given as arguments. Return its exit code, and whether it only entered a level."""
+    """Run the shell command given on the command line.
+
+    Return its exit code, and whether it only entered a command level such as `configure`.
+    """
     parse_quotes = words[0] == "cfg" or "configure".startswith(words[0])
     line = words_as_line(words, parse_quotes=parse_quotes)
     if session.preferences.on("core.add_quotes"):
@@ -61,5 +64,5 @@ def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
 
 
 def finish(session: Session) -> ExitCode:
-    """Leave all levels, which commits pending changes."""
+    """Return to the shell's top level at the end of a batch, which commits pending changes."""
     return run_reporting_errors(session, lambda: leave_all(session))

@@ -97,7 +97,10 @@ def parse_arguments(options: Sequence[Option], words: Sequence[str], *, strict: 
 
 
 def _mark_data(options: Sequence[Option], words: Sequence[str], *, strict: bool) -> list[str]:
-    """Prefix all values and positional arguments, because argparse alone rejects a value such as `-X -v`."""
+    """Add a marker prefix to option values and positional arguments so argparse treats them as data.
+
+    It would otherwise reject a value that starts with a dash, as in `-X -v`.
+    """
     by_name = {name: option for option in options for name in option.names}
     marked: list[str] = []
     rest = iter(words)
@@ -149,10 +152,10 @@ def count_leading_options(options: Sequence[Option], words: Sequence[str]) -> in
 
 
 def find_form(words: Sequence[str], *, argv: bool = False) -> tuple[str | None, set[int]]:
-    """Return the value of the last `--output-as` among a command's words, and the indexes of all words involved.
+    """Return the output format selected with `--output-as`, and the indexes of that option's words.
 
-    Any command takes this option, except where it is the VALUE of a final `set NAME VALUE`. In the program's own
-    arguments (`argv`), the spelling with `=` is the option even there.
+    The last occurrence wins. Any command takes this option, except where it is the VALUE of a final `set NAME VALUE`.
+    In the program's own arguments (`argv`), the spelling with `=` is the option even there.
     """
     form, used = None, set()
     for index, word in enumerate(words):

@@ -38,7 +38,10 @@ class Argument:
 
 @dataclass(frozen=True, eq=False)
 class Command:
-    """One command. handler: `module:function` below `hashell.shell.commands`, called with (session, Arguments)."""
+    """The declaration of a shell command: its arguments, options, help and handler.
+
+    `handler` is `module:function` below `hashell.shell.commands`, called with (session, Arguments).
+    """
 
     name: str
     handler: str
@@ -70,11 +73,14 @@ class Command:
     parser: str = ""  #: a module whose `build_parser` defines the options instead, for a command shared with a program
 
     def all_options(self) -> tuple[Option, ...]:
-        """Return the declared options and those implied by `confirmed`."""
+        """Return the command's options, including the one that skips its confirmation prompt, if it has one."""
         return (*self.options, CONFIRM) if self.confirmed else self.options
 
     def parse(self, words: Sequence[str], where: str) -> Arguments:
-        """Parse the options and check the number of arguments. Raises HashellError that names the command `where`."""
+        """Parse the command's options and check its number of arguments.
+
+        Raises HashellError with the usage text. `where` is the command name shown in that error.
+        """
         from hashell.model.diagnostics import HashellError
         from hashell.shell.diagnostics import WrongArguments
 
@@ -93,7 +99,7 @@ class Command:
         return given
 
     def choose_misuse_code(self, words: Sequence[str]) -> ExitCode:
-        """Return the exit code for `words` that lack an argument or have an invalid `--output-as`.
+        """Return the exit code for a command line with a missing argument or an invalid `--output-as`.
 
         Exit codes are a stable interface: unless its options are parsed strictly, a command exits with 64 only for a
         wrong number of words, where options other than -y and --force count as words.
@@ -142,7 +148,10 @@ def load_handler(place: str) -> Callable[..., Any]:
 
 @dataclass(frozen=True, eq=False)
 class LazyLevel:
-    """A sublevel that is built on first use. place: `module:function` below `hashell.shell.commandtable`."""
+    """A command sublevel that is built on first use.
+
+    `place` names its builder as `module:function` below `hashell.shell.commandtable`.
+    """
 
     name: str
     place: str

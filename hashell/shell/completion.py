@@ -32,7 +32,7 @@ _COMMON = (
 
 
 def complete(source: Source, here: Level, root: Level, text: str) -> list[Candidate]:
-    """Return the distinct completions of the last word of `text`, which is typed at the level `here`."""
+    """Return the completions for the last word of a command line typed at the given shell level."""
     words, current = split_partial(text)
     return _select(_find_candidates(source, here, root, words, current), current)
 

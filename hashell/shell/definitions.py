@@ -1,4 +1,4 @@
-"""Bulk execution of consecutive definitions in a script.
+"""Applies a script's consecutive configuration statements, such as `primitive`, in bulk.
 
 Each command copies the CIB so that it can fail or be undone on its own, which would make long scripts quadratic.
 """
@@ -21,7 +21,10 @@ _KEYWORDS = frozenset(
 
 
 def apply_definitions(session: Session, lines: Iterable[LogicalLine]) -> Iterator[LogicalLine]:
-    """Apply runs of valid definitions, and yield every other line for the caller to run before resuming."""
+    """Apply a script's consecutive configuration statements in bulk, and yield the remaining lines.
+
+    The caller must run each yielded line, including invalid statements, before requesting the next.
+    """
     lines = iter(lines)
     for line in lines:  # a file without definitions may be no script at all, so it is not read ahead
         yield line
@@ -45,7 +48,10 @@ def _is_definition(line: LogicalLine) -> bool:
 
 
 def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo: bool) -> int:
-    """Apply the lines before the first faulty one, except those that `undo` can reach, and return their number."""
+    """Apply configuration lines as one change up to the first invalid one; return the number applied.
+
+    With `may_undo`, the last UNDO_DEPTH lines are left out, so that each can be undone separately.
+    """
     from hashell.authoring.workspace import UNDO_DEPTH
     from hashell.grammar.checks.order_cycles import list_order_cycles
     from hashell.grammar.cib import Cib

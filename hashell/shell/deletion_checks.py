@@ -30,12 +30,12 @@ def find_running(session: Session, names: Collection[str]) -> str:
 
 
 def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
-    """Raise HashellError if the working copy omits a running resource that `before` has.
+    """Raise HashellError if an edit has deleted a running resource from the working copy.
 
     -F does not override this: it answers prompts, and the user was never asked whether the omission is intended.
 
-    forced: the command to suggest for deleting anyway; "" suggests `configure delete --force`.
-    fencing: also protect fence devices, although deleting them leaves nothing running.
+    forced: the command to suggest for deleting anyway; "" suggests `configure delete --force`. fencing: also protect
+    fence devices, although deleting them leaves nothing running.
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = deleted_resources(before, session.workspace.config.root)

@@ -70,7 +70,7 @@ def _redact(line: LogicalLine) -> str:
 
 
 def run_reporting_errors(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
-    """Call `work`, print any error, and close the connection.
+    """Run a command's function, print any error, and close the cluster connection.
 
     An unexpected exception leaves a crash file; only KeyboardInterrupt propagates.
     """
@@ -81,7 +81,10 @@ def run_reporting_errors(session: Session, work: Callable[[], ExitCode]) -> Exit
 
 
 def run_words(session: Session, words: list[Word]) -> ExitCode:
-    """Run the words of one line. A level name alone enters that level; a command returns to the previous level."""
+    """Run a command line that is already split into words.
+
+    A level name alone, such as `configure`, enters that level. After a command, the previous level is restored.
+    """
     words = strip_program_name(words)
     start = list(session.stack)
     session.standing = [level.name for level in start[1:]]
@@ -130,7 +133,10 @@ def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
 
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
-    """Run a command. An `--output-as` among its words applies to its result and its errors, but to no later command."""
+    """Run a command in the output format that its `--output-as` option selects.
+
+    The format applies to its result and errors, but to no later command.
+    """
     typed = [word.text for word in words]
     form, used = find_form(typed)
     if form is None or command.statement or command.handler.startswith("programs:"):
@@ -153,7 +159,10 @@ def _run_in_form(session: Session, command: Command, words: list[Word], start: l
 
 
 def _run_command(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
-    """Run a command and return to the levels `start`, which may commit. Only then wait and report the result."""
+    """Run a command, restore the previous shell level, then wait if requested and report the result.
+
+    The level is restored first because leaving `configure` may commit changes.
+    """
 
     def run() -> ExitCode:
         try:
@@ -187,7 +196,10 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
 
 
 def _has_own_form(command: Command, words: list[Word]) -> bool:
-    """Return whether the handler prints JSON or XML itself. One that changes hosts does so only for `--check`."""
+    """Return whether a command's handler produces its own JSON or XML output.
+
+    Commands that modify hosts do so only with `--check`.
+    """
     if command.forms and command.changes_hosts:
         try:
             return command.parse([word.text for word in words[1:]], command.name).has("--check")
@@ -234,7 +246,10 @@ def leave_all(session: Session) -> ExitCode:
 
 
 def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -> ExitCode:
-    """Call `move`, which leaves `ups` levels, and treat a commit that this causes like the `commit` command."""
+    """Change the shell level, waiting for and reporting any implicit commit as `commit` would.
+
+    `move` performs the change, and `ups` is the number of levels that it exits.
+    """
     space = session.working_copy
     if space is None or not any(level.leave for level in session.stack[::-1][:ups]):
         move()
@@ -341,7 +356,10 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
 
 
 def return_to(session: Session, stack: list[Level]) -> None:
-    """Restore the levels `stack`, leaving deeper ones as `up` does. If the user cancels, stay at that level."""
+    """Return the shell to an earlier command level, exiting deeper levels as `up` does.
+
+    If the user cancels an exit, the shell stays at that level.
+    """
     error: HashellError | None = None
     while len(session.stack) > len(stack):
         try:

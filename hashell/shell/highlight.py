@@ -38,7 +38,7 @@ class _LineHighlighter:
         return word is self._last and not self._finished
 
     def read(self, words: list[Word], level: Level) -> Level | None:
-        """Mark every word, and return the level that the line enters, if any."""
+        """Highlight the words of a command line, and return the shell level that it would enter, or None."""
         self._last = words[-1] if words else None
         words = strip_program_name(words)
         for index, word in enumerate(words):

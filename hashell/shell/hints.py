@@ -17,7 +17,10 @@ _MAX_SUGGESTIONS = 4
 
 
 def adapt_hint_to_level(hint: str, root: Level, path: Sequence[str], outside: bool) -> str:
-    """Rewrite the commands in a hint to work at the level `path`, or in the login shell if `outside` is set."""
+    """Rewrite the commands that a hint suggests so that they can be typed at the given shell level.
+
+    With `outside`, rewrite them for the login shell instead.
+    """
     above, here = "", root
     for step in path:
         here = here.level(step) or here

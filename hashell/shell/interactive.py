@@ -141,7 +141,7 @@ def fuzzy_search(pattern: str, lines: list[str]) -> list[str]:
 
 
 def _match_width(wanted: list[str], line: str) -> int | None:
-    """Return the width of the tightest match of the letters `wanted` in a line, or None."""
+    """Return the width of the shortest part of a line that has the search letters in order, or None."""
     if not wanted:
         return 0
     best: int | None = None

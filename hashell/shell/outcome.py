@@ -12,7 +12,10 @@ Work = Callable[[], ExitCode]
 
 
 def report_errors(session: Session, work: Work) -> ExitCode:
-    """Run `work`, print any error, and return the exit code. An unexpected exception leaves a crash file."""
+    """Run a command's function, print any error, and return the exit code.
+
+    An unexpected exception is written to a crash file.
+    """
     try:
         with session.connection.deferring_caveats():
             return work()
@@ -31,9 +34,9 @@ def report_errors(session: Session, work: Work) -> ExitCode:
 
 
 def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitCode:
-    """Run `work`. With -w, take a baseline before it, and afterwards wait for the states that it requested.
+    """Run a command and, with -w, wait until the cluster reaches the requested state.
 
-    always: wait even if `work` has changed and requested nothing.
+    With `always`, wait even if the command changed and requested nothing.
     """
     session.goals = []
     if not session.options.wait:
@@ -48,7 +51,10 @@ def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitC
 
 
 def report_change(session: Session, command: str, work: Work) -> ExitCode:
-    """Run `work`. For JSON or XML output, print one document afterwards, whether it succeeded or failed."""
+    """Run a modifying command and, for JSON or XML output, print its result as one document.
+
+    The document is printed on failure too, and states whether anything changed.
+    """
     if session.output.form == "text":
         return work()
     count = session.connection.change_count

@@ -99,7 +99,10 @@ class Output:
             self.stdout, self.collecting = kept, was_collecting
 
     def document(self, command: str, code: int, lines: list[str], changed: bool | None = None) -> None:
-        """Print a command's result as one JSON or XML document, without `changed` if that is None."""
+        """Print a command's exit code and output lines as one JSON or XML document.
+
+        The `changed` field is omitted if it is None.
+        """
         if self.form == "json":
             import json
 
@@ -114,7 +117,10 @@ class Output:
         self._write(self.stdout, text)
 
     def tell(self, diagnostic: Diagnostic, directed: Callable[[str], str] = str, *, stderr: bool = False) -> None:
-        """Print one diagnostic on its stream. directed: rewords its remedy for the user's present level."""
+        """Print an error or warning to stderr, or a note, by default, to stdout.
+
+        `directed` rewrites the suggested remedy for the user's current shell level.
+        """
         note = diagnostic.severity is Severity.NOTE and not self.collecting and not stderr
         stream = self.stdout if note else self.stderr
         if self.form == "json":

@@ -1,6 +1,6 @@
-"""The equivalents of pcs commands, which replace suggestions by spelling.
+"""Maps pcs commands to their hashell equivalents, for suggestions in error messages.
 
-A similar name often does something else: `cluster disable` is no substitute for `resource disable`.
+A similarly spelled command often does something else: `cluster disable` is no substitute for `resource disable`.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ _RESTRICTED_VIEW = "ACLs hide part of the cluster"
 
 
 class PromptReader:
-    """Reads the cluster that `session` works on, through a separate session."""
+    """Reads cluster data for the interactive prompt, using a session separate from the user's."""
 
     def __init__(self, session: Session) -> None:
         self._asking = session

@@ -176,7 +176,7 @@ class Session(Context):
             return default
 
     def insist(self, question: str) -> bool:
-        """Ask whether to proceed despite an error. -y counts as no."""
+        """Ask the user whether to proceed despite an error. With -y, return False without asking."""
         return not self.options.yes and self.ask(question)
 
     def answer(self, question: str, answers: Sequence[str]) -> str:

@@ -205,7 +205,10 @@ def _live_cib(source: Source | None) -> _Element:
 
 
 def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
-    """Return the nodes whose leases would be expired if `lost` also failed, or None without a live cluster."""
+    """Return the nodes whose fencing leases would be expired after the simulated node failures.
+
+    Return None without a live cluster.
+    """
     import asyncio
 
     from hashell.client.source import LiveSource, find_source

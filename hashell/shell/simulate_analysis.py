@@ -19,7 +19,7 @@ _FORMS = ("text", "json", "xml")
 
 
 def add_analysis_options(add: Callable[..., object]) -> None:
-    """Declare the options. add: the `add_argument` of their group."""
+    """Add --why, --survive and --output-as to a parser through its `add_argument` method."""
     add(
         "--why",
         metavar="RSC[@NODE]",
@@ -88,7 +88,7 @@ def _read_membership(options: argparse.Namespace) -> RingView | None:
 
 
 def _collect_with_progress(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:
-    """Collect the outcomes, showing a progress bar on a terminal."""
+    """Collect the results of the failure simulations, showing a progress bar on a terminal."""
     if not sys.stderr.isatty():
         return list(outcomes)
     from rich.console import Console

@@ -13,7 +13,10 @@ from hashell.shell.session import Session
 
 
 def check_cluster_timing(session: Session) -> TimingReport | None:
-    """Check the running cluster. Return None for a file, or if none of its decisions relies on a timeout."""
+    """Check the running cluster's fencing and ticket timeouts for unsafe combinations.
+
+    Return None for a CIB file, or if none of the cluster's decisions relies on a timeout.
+    """
     source, settings = session.cluster().source, read_settings(CibQuery(session.cib().root))
     if not isinstance(source, LiveSource) or settings == TimingSettings():
         return None
@@ -21,7 +24,7 @@ def check_cluster_timing(session: Session) -> TimingReport | None:
 
 
 def warn_of_unsafe_timing(session: Session) -> None:
-    """Print a warning for each unsafe combination, after a timeout outside the CIB has changed."""
+    """Warn of unsafe fencing and ticket timeouts, after a timeout outside the CIB has changed."""
     with suppress(HashellError):  # a voter has no CIB
         if report := check_cluster_timing(session):
             session.tell(*report.hazards)

@@ -139,7 +139,7 @@ class Daemon(Generic[Core]):
         await self.listen()
 
     def shutdown(self) -> None:
-        """Handle a stop request: call `end` now, or once the core has finished its work."""
+        """Handle a request to stop the daemon by exiting. A subclass may override this to finish its work first."""
         self.end(ExitCode.OK)
 
     def own(self, part: Owned) -> Owned:
@@ -148,7 +148,10 @@ class Daemon(Generic[Core]):
         return part
 
     def join(self, group: str, **options: Any) -> None:
-        """Create the link to the peers in `group`, with `ClusterLink` options. `start` must connect it."""
+        """Create the daemon's link to its peers in a process group, without connecting it.
+
+        The options are passed to `ClusterLink`. The subclass's `start` must connect the link.
+        """
         from hashell.stack.wire.peers.link import ClusterLink  # a remote node has no peers
 
         self.link = self.own(
@@ -201,7 +204,7 @@ class Daemon(Generic[Core]):
             await server.start()
 
     def end(self, code: int) -> None:
-        """Make `run` return `code`, unless an exit code is already set."""
+        """Make the daemon exit with the given code, unless an exit code is already set."""
         if not self.ended.done():
             self.ended.set_result(int(code))
 
@@ -240,7 +243,7 @@ class Daemon(Generic[Core]):
 
     @property
     def core(self) -> Core:
-        """The core; an exception in it is the daemon's internal error."""
+        """The daemon's I/O-free state machine, created on first use. An exception in it is a fatal internal error."""
         if self._made is None:
             self._made = guard_core(self.make_core())
         return self._made
@@ -315,7 +318,7 @@ class Daemon(Generic[Core]):
             self._waiting[client.id][request.id] = request
 
     def _answered(self, client_id: str, request_id: int) -> tuple[Client | None, Request | None]:
-        """Return the client and remove and return its pending request; each is None if it does not exist."""
+        """Remove a request from the pending ones, and return (client, request), with None for any that is gone."""
         client = self.clients.get(client_id)
         return client, self._waiting[client_id].pop(request_id, None) if client else None
 

@@ -116,7 +116,7 @@ class KillRun(Effect):
 
 @dataclass(frozen=True, slots=True)
 class FetchMetadata(Effect):
-    """Get an agent's metadata; comes back as `metadata(agent, metadata or None, …)`."""
+    """Effect: read an agent's metadata and pass it, or None on failure, to the core's `metadata` method."""
 
     agent: AgentId
 

@@ -91,7 +91,7 @@ def fingerprint(given: Input) -> str:
 
 
 def user_blocklist_key(user: str) -> str:
-    """Return the blocklist key that covers all inputs of `user`."""
+    """Return the key under which a user is blocklisted when their requests crash a daemon."""
     return f"user {user}"
 
 
@@ -118,11 +118,11 @@ class CrashingInputs:
         self._deaths: dict[str, list[float]] = {}
 
     def died(self, blamed: str, now: float) -> None:
-        """Record a crash caused by the input with the key `blamed`."""
+        """Record a daemon crash against the blocklist key of the request or user that caused it."""
         self._deaths = {name: times for name, times in self._deaths.items() if now - times[-1] < REFUSED_SECONDS}
         self._deaths[blamed] = [*self._deaths.get(blamed, []), now]
 
     def refused(self, now: float) -> dict[str, float]:
-        """Return the input keys that the next process must refuse, each with its expiry time."""
+        """Return the blocklist of crash-causing inputs that the restarted daemon must refuse, with expiry times."""
         ends = {name: times[-1] + REFUSED_SECONDS for name, times in self._deaths.items() if len(times) >= _DEATHS}
         return {name: end for name, end in ends.items() if end > now}

@@ -225,7 +225,10 @@ def is_configured_as_voter(settings: NodeSettings) -> bool:
 
 
 def _query_conf(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool]) -> bool:
-    """Evaluate `question` on corosync.conf and the local node in a child process; False if the file is unusable."""
+    """Return whether corosync.conf and this node's entry in it satisfy a predicate.
+
+    The check runs in a child process, and gives False if the file is unusable.
+    """
 
     def check() -> list[Diagnostic]:
         from hashell.stack.membership.daemon import local_node, read_conf
@@ -283,7 +286,7 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
 
 
 def detach(run: Callable[[Callable[[int, str], None]], int], logfile: Path) -> int:
-    """Daemonize `run`, and return in the parent once the node is up or has failed."""
+    """Run the node as a background daemon, and return an exit code once it is up or has failed to start."""
     read, write = os.pipe()
     if os.fork() == 0:
         os.close(read)

@@ -1,4 +1,7 @@
-"""Reading of local files within the size limits. It is separate from decoding, which cores import."""
+"""Reading of local files with a size limit.
+
+It is separate from text decoding, which the daemons' I/O-free cores import.
+"""
 
 from __future__ import annotations
 

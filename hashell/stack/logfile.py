@@ -95,7 +95,7 @@ class LogFile(logging.Handler):
     """Appends to a log that may be rotated, removed or unwritable at any time. `emit` never blocks or raises."""
 
     def __init__(self, path: Path, mirror: Callable[[logging.LogRecord], None] | None = None) -> None:
-        """`mirror` also receives each record that passes the filters."""
+        """Create a handler for the log file. The optional `mirror` callback also receives each record it accepts."""
         super().__init__()
         self._mirror = mirror
         self.path = path

@@ -43,7 +43,7 @@ _LEVELS = {
 
 
 def log_level(name: str) -> int:
-    """Return the logging level for a LogLine level name."""
+    """Convert the level name in a state machine's log request (`LogLine`) to a `logging` level."""
     return _LEVELS.get(name, logging.INFO)
 
 
@@ -107,10 +107,10 @@ def run_daemon(
     main: Callable[[NodeSettings, asyncio.Event], Awaitable[int]],
     on_blame: Callable[[str], None] = lambda _fingerprint: None,
 ) -> int:
-    """Run `main(settings, stop)` and return its exit code. SIGTERM and SIGINT set `stop`.
+    """Run a daemon's main coroutine, `main(settings, stop)`, and return its exit code.
 
-    An internal error terminates the process immediately (`faults.py`). `on_blame` receives each blocklist key of the
-    offending input, if it is known.
+    SIGTERM and SIGINT set `stop`. An internal error terminates the process immediately. If the message that caused it
+    is known, the callback `on_blame` receives each key under which to blocklist it.
     """
     log = setup_logging(settings, name)
 

@@ -1,4 +1,4 @@
-"""The nodes on which the configuration intends each resource to be able to run, whatever their present state."""
+"""Finds the nodes on which the configuration allows each resource to run, regardless of node state."""
 
 from __future__ import annotations
 

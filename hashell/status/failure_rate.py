@@ -25,7 +25,10 @@ FailureSnapshot = tuple[float, Sequence[FailureView]]  # epoch seconds and the f
 
 
 class FailureRateTracker:
-    """Tracks failure rates across successive status boards of one cluster. May block to read scheduler inputs."""
+    """Tracks how often a cluster's resources fail, by comparing successive status snapshots.
+
+    It may block while reading saved scheduler inputs.
+    """
 
     def __init__(self, source: Source) -> None:
         self._source = source
@@ -33,7 +36,10 @@ class FailureRateTracker:
         self._asked = False
 
     def told(self, board: Board, now: float) -> Board:
-        """Return the board with the number of recent occurrences added to each failure. `now` is in epoch seconds."""
+        """Return the cluster status with each resource failure annotated with how often it occurred recently.
+
+        `now` is in epoch seconds.
+        """
         again = {failure.resource for failure in board.failures if failure.count > 1}
         if again and not self._asked:
             self._asked = True
@@ -45,7 +51,10 @@ class FailureRateTracker:
 
 
 def with_failure_rates(board: Board, looks: Sequence[FailureSnapshot]) -> Board:
-    """Return the board with failure rates derived from the snapshots in `looks`, which are oldest first."""
+    """Return the cluster status with failure rates computed from the fail counts in earlier snapshots.
+
+    The snapshots (`looks`) must be oldest first.
+    """
 
     def paced(failure: FailureView) -> FailureView:
         first = failure
@@ -67,7 +76,10 @@ def _failure_key(failure: FailureView) -> tuple[str, str, str]:
 
 
 def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -> list[FailureSnapshot]:
-    """Return the first saved scheduler input since `start` with a failure of `names`, as at most one snapshot."""
+    """Load the named resources' failures from the earliest saved scheduler input that records any.
+
+    Inputs older than `start` are ignored. The result is [(time, failures)], or empty.
+    """
     from hashell.status.history.records import PeInput, read_input
     from hashell.status.history.replay import replay_of
 

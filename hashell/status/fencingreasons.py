@@ -45,7 +45,7 @@ class FencingReasons:
         self._known: dict[tuple[str, int], str] = {}  # by node and completion time (0 while pending)
 
     async def told(self, events: Iterable[FencingEvent]) -> tuple[FencingEvent, ...]:
-        """Return the events, filling in each missing reason with the failure that triggered the fencing.
+        """Return the fencing events, with each missing reason set to the resource failure that triggered it.
 
         Most nodes are fenced because they were lost, so unrelated earlier failures are not given as the reason.
         """
@@ -104,16 +104,16 @@ class FencingWatch:
 
     @classmethod
     async def open(cls, source: Source) -> FencingWatch:
-        """Start watching over a new cluster connection. Raises HashellError."""
+        """Connect to the cluster and start watching for fenced nodes. Raises HashellError."""
         return await cls.begin(await open_cluster(source))
 
     async def close(self) -> None:
         await self._cluster.close()
 
     async def found(self, what: str, wanted: Collection[str] = ()) -> list[Diagnostic]:
-        """Return diagnostics for nodes fenced during the operation `what`.
+        """Return diagnostics for the nodes that were fenced unexpectedly since watching began.
 
-        Nodes in `wanted` and nodes that were already unclean when the watch began are ignored.
+        `what` prefixes the message. Nodes fenced on purpose (`wanted`) or already unclean at the start are ignored.
         """
         new = [
             event
@@ -129,10 +129,10 @@ class FencingWatch:
 
 @asynccontextmanager
 async def fail_on_fencing(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
-    """Raise HashellError on exit if a node not in `wanted` was fenced during the block.
+    """Raise HashellError at the end of the `async with` block if a node was fenced unexpectedly during it.
 
-    A stop also appears to succeed when the node was fenced, and a caller that carried on could get the next node fenced
-    too.
+    `wanted` lists nodes that are fenced on purpose. A resource stop also appears to succeed when its node was fenced,
+    so a caller that carried on could get the next node fenced too.
     """
     watch = await FencingWatch.begin(cluster)
     try:
@@ -148,7 +148,10 @@ def _identity(event: FencingEvent) -> tuple[str, str, int]:
 
 
 def diagnose_fencing(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
-    """Return an error naming the nodes that were fenced during the operation `what`, if any."""
+    """Return an error diagnostic that names the fenced nodes and the reasons; empty if none was fenced.
+
+    `what` names the interrupted operation in the message.
+    """
     said: dict[str, str] = {}
     for event in events:
         if event.state == "failed" or event.action == "on" or event.by_hand:

@@ -22,7 +22,7 @@ _INTERRUPTING = ("start", "stop", "demote", "migrate_to", "migrate_from")
 
 @dataclass(frozen=True)
 class LocalRoles:
-    """One node's roles, and what the CIB records about the other cluster nodes."""
+    """The roles in which a node runs each resource, and which of its peers are online or lost but unfenced."""
 
     roles: Mapping[str, frozenset[str]]  # for every configured resource; empty if the node does not serve it
     promotions: Mapping[str, str]  # for each resource promoted here, a key that changes with every new promotion
@@ -31,7 +31,7 @@ class LocalRoles:
 
 
 def read_local_roles(cib: etree._Element, node: str, now: float) -> LocalRoles:
-    """Return the roles of `node` at `now`, in epoch seconds."""
+    """Read from the CIB which resources a node runs, and in which roles. `now` is in epoch seconds."""
     working_set = read_full_status(cib, now)
     roles: dict[str, frozenset[str]] = {}
     promotions: dict[str, str] = {}
@@ -55,7 +55,7 @@ def read_local_roles(cib: etree._Element, node: str, now: float) -> LocalRoles:
 
 
 def _list_parts(resource: Resource) -> list[Resource]:
-    """Return the children that provide the service. In a bundle, that excludes addresses and connections."""
+    """Return a resource's child resources, leaving out a bundle's IP addresses and remote connections."""
     if resource.variant == Variant.BUNDLE:
         return [part for replica in resource.bundle.replicas if (part := replica.child or replica.container)]
     return resource.children
@@ -68,7 +68,10 @@ def _walk(resource: Resource) -> Iterator[Resource]:
 
 
 def _find_roles(resource: Resource, node: str) -> frozenset[str]:
-    """Return the roles on `node`. A group needs all its members, and a clone or bundle any one instance."""
+    """Return the roles (active, promoted, unpromoted) in which a resource runs on a node.
+
+    A group has a role if all its members do; a clone or bundle has it if any instance does.
+    """
     if resource.variant != Variant.PRIMITIVE:
         parts = [_find_roles(part, node) for part in _list_parts(resource)] or [frozenset()]
         return frozenset.intersection(*parts) if resource.variant == Variant.GROUP else frozenset.union(*parts)

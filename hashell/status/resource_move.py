@@ -62,7 +62,10 @@ class Move:
         await self._cluster.change(self._edit)
 
     async def take_back(self) -> None:
-        """Restore the previous constraints, even after an interrupted `begin`, unless `holds` is set."""
+        """Undo the move's changes to location constraints, even if the move was interrupted while starting.
+
+        Does nothing if the constraints are meant to stay (`holds`).
+        """
         if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
             await self._cluster.change(self._restore_constraints)
 
@@ -80,7 +83,7 @@ class Move:
             return [Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics]
 
     def _restore_constraints(self, cib: Cib) -> bool:
-        """Restore the previous constraints in `cib` and return whether that changed it."""
+        """Restore the location constraints that existed before the move, and return whether the CIB changed."""
         made = self._changed_constraints(cib)
         placement.remove_constraints(cib, made)
         missing = self._before.keys() - _constraints(cib).keys()
@@ -88,9 +91,10 @@ class Move:
         return bool(made or missing)
 
     async def end(self, settled: bool) -> list[Diagnostic]:
-        """Remove the constraints unless the resource would then move again, and return messages for the user.
+        """Finish a resource move by removing its temporary constraints, and return messages for the user.
 
-        `settled` is whether the cluster became idle. Raises HashellError if the resource has not reached its target.
+        The constraints stay if the resource would move again without them. `settled` is whether the cluster became
+        idle. Raises HashellError if the resource has not reached its target.
         """
         board = await read_board(self._cluster)
         nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))

@@ -39,12 +39,12 @@ _CONSEQUENCES: Final[Mapping[str, str]] = {
 
 
 def is_overdue(wait: Wait) -> bool:
-    """Return whether the wait has passed its deadline and the cluster cannot end it by itself."""
+    """Return whether the DC has waited for an event beyond its deadline and cannot recover by itself."""
     return wait.expiry == Expiry.ALERT and wait.remaining <= 0
 
 
 def describe_wait(wait: Wait) -> str:
-    """Return a clause with the wait's reason and deadline."""
+    """Describe which event the DC is waiting for, and what happens when the deadline passes."""
     template = _EVENTS.get(wait.reason, "{reason}")
     event = template.format(
         reason=wait.reason, nodes=", ".join(wait.nodes) or "a node", operation=wait.operation or "an action"

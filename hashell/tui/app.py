@@ -244,7 +244,7 @@ class Monitor(NavigationActions):
         return index // self._clusters_per_screen == self.current // self._clusters_per_screen
 
     def _choose_boards(self) -> None:
-        """Show as many clusters as there is room for, the current one among them."""
+        """Show the status tables of as many clusters as fit on screen, always including the selected cluster."""
         main = self.screen_stack[0]
         for index in range(len(self.views)):
             main.query_one(f"#cluster-{index}").display = self._is_cluster_visible(index)
@@ -259,7 +259,10 @@ class Monitor(NavigationActions):
         self._put("#filter", Text(text, self.styles_by_word.get("mark", Style()) + Style(reverse=True)))
 
     def _handle_layout_refresh(self, _: Screen[object]) -> None:
-        """Divide the height again if it has changed: after a resize, other widgets may be laid out after the table."""
+        """Resize the table and the detail pane if the available height has changed.
+
+        After a terminal resize, the height is final only once the other widgets have been laid out.
+        """
         if self._available_height() != self._shared:
             self._divide_height()
 
@@ -269,7 +272,7 @@ class Monitor(NavigationActions):
         return self.size.height - sum(one.outer_size.height for one in around)
 
     def _divide_height(self) -> None:
-        """Give the table the height it needs, and the rest to the detail pane if that is enough to show it."""
+        """Split the screen height between the table and the detail pane, hiding the pane if too little is left."""
         if not self.is_running or not self.screen_stack:
             return
         main = self.screen_stack[0]
@@ -419,7 +422,10 @@ class Monitor(NavigationActions):
         self.notify(f"theme {self.theme}")
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Return whether a key action is enabled. Dialogs disable all board keys; other screens keep global ones."""
+        """Return whether a key binding is enabled on the current screen.
+
+        Dialogs disable all of the main screen's keys; other screens keep only the global ones.
+        """
         if self.restricted and action in _HOST_ACTIONS:
             return False
         known = next((c for c in COMMANDS if c.action.partition("(")[0] == action), None)

@@ -55,7 +55,7 @@ class ClusterView:
         self.done.append(LoggedCommand(began, redact_command(command), "which failed" if failed else "", time.time()))
 
     def script(self, drafted: Iterable[LoggedCommand] = ()) -> list[str]:
-        """Return this session's actions and the draft's edits (`drafted`) as shell commands. Raises HashellError."""
+        """Return this session's cluster actions and configuration edits as hashell commands. Raises HashellError."""
         operator, cib = self.watched.operator, self.live.cib
         undone = operator.undone(cib) if operator is not None and cib is not None else ()
         return list(format_script((*self.done, *drafted), undone))

@@ -25,7 +25,7 @@ ROUND_SECONDS = 15.0
 
 
 class EndpointSelector:
-    """Connects a view to its cluster, and records in the view which endpoint is in use."""
+    """Chooses the node through which the monitor connects to a cluster, and records it for display."""
 
     def __init__(self, view: ClusterView) -> None:
         self._view = view
@@ -72,7 +72,10 @@ class EndpointSelector:
                 self._next_round = time.monotonic() + ROUND_SECONDS
 
     def _others(self, why: str = "does not answer") -> list[MonitorTarget]:
-        """Return the fallback endpoints. They inherit the preferred one's saved inputs if they have none."""
+        """Return the other nodes through which the monitor can connect if its preferred node is unavailable.
+
+        Those without saved scheduler inputs use the preferred node's.
+        """
         if time.monotonic() < self._next_round:
             return []
         members = [node.name for node in self._view.live.board.nodes if node.kind == "member"]

@@ -12,7 +12,7 @@ _EXIT_TIMEOUT = 10.0
 
 
 def exit_on_hangup(source: int, word: signal.Signals) -> None:
-    """Send this process the signal `word`, to exit gracefully, when the file descriptor `source` hangs up.
+    """Start a thread that signals this process to exit gracefully when the given file descriptor hangs up.
 
     The web server's or terminal's own notification can be missed during startup or a blocked write. The monitor would
     then spin on a CPU forever.

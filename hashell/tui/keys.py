@@ -119,7 +119,7 @@ _TICKET_TITLES = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
 
 
 def commands_for_tab(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
-    """Return the commands for a tab's footer. `able` is whether changes are allowed."""
+    """Return the key bindings to show in a tab's footer, omitting those that the user may not use."""
     known = [command for command in COMMANDS if able or not (command.changes or command.action in _EDITOR_ACTIONS)]
     known = [command for command in known if can_configure or command.action not in _EDITOR_ACTIONS]
     if tab != "tickets":
@@ -155,7 +155,10 @@ _ACTIONS = {
 
 
 def build_key_hints(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str, str]:
-    """Map each command prefix in `actions` to a hint for its key, such as `key c on {}`."""
+    """Map shell command prefixes to hints that name the equivalent monitor key.
+
+    A hint reads like `key c on {}`, where {} stands for the command's target.
+    """
     labels = {command.action: command.label for command in commands}
     return {
         begins: f"key {labels[action]}" + (" on {}" if "{}" in begins else "") for begins, action in actions.items()

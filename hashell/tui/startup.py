@@ -15,14 +15,20 @@ from hashell.tui.sources.targets import MonitorTarget, parse_target, target_for_
 
 
 def targets_from_options(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
-    """Return the targets named by the options, or else `source`. Raises HashellError if one cannot be opened."""
+    """Return the clusters or files to monitor: those on the command line, or else the default source.
+
+    Raises HashellError if one cannot be opened.
+    """
     if options.cluster:
         return [parse_target(word) for word in options.cluster]
     return [target_for_directory(Path(options.inputs)) if options.inputs else target_for_source(source)]
 
 
 def _resolve_and_check_targets(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
-    """Return the targets. A single local cluster must be reachable now, through any node; others are retried later."""
+    """Return the clusters to monitor. If there is only one and it is local, check that a node is reachable.
+
+    In all other cases, failed connections are retried after startup.
+    """
     watched = targets_from_options(options, source)
     if len(watched) == 1 and watched[0].source is not None:
         asyncio.run(check_reachable(watched[0]))

@@ -71,7 +71,10 @@ class TypeAhead(App[int]):
         return self.focused or self.screen
 
     async def _dispatch_buffered_keys(self, event: events.Event, place: MessagePump, before: Screen[Any]) -> None:
-        """Wait for a key to take effect, then dispatch the buffered ones. `before` is the screen that received it."""
+        """Deliver buffered key presses one at a time, each after the previous one has taken effect.
+
+        `before` is the screen that received the initial key.
+        """
         try:
             while True:
                 try:
@@ -89,7 +92,10 @@ class TypeAhead(App[int]):
             self.is_dealing = False
 
     def _drop_answers(self, question: ConfirmationMixin) -> None:
-        """Discard keys typed before a confirmation appeared, up to the first Esc that may cancel it."""
+        """Discard keys typed before a confirmation dialog appeared, so that they cannot answer it.
+
+        If a key opened the dialog, the first Esc and the keys after it are kept, so that it can be cancelled.
+        """
         while self._typed and not (question.is_asked_for and _is_escape(self._typed[0])):
             self._typed.popleft()
 

@@ -82,7 +82,10 @@ def monitor_command(argv: list[str], actions: bool) -> str:
 
 
 def guarded_server(command: str, host: str, port: int, token: str, public_url: str | None = None) -> Server:
-    """Return a server that requires the token. Starting it raises HashellError if that check is not installed."""
+    """Return a web server for the monitor that requires an access token.
+
+    Starting it raises HashellError if textual-serve did not install the authentication middleware.
+    """
     from aiohttp import web
     from textual_serve.server import Server as PlainServer
 

@@ -89,7 +89,10 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 def _check_resource(cib: Cib, given: argparse.Namespace) -> None:
-    """Raise ToolError for an unknown resource. One that is only left in the history can still be cleaned up."""
+    """Raise ToolError if the resource named on the command line does not exist.
+
+    A deleted resource that still has operation history can be cleaned up.
+    """
     tags = (*RESOURCES, "lrm_resource") if given.command in _RESOURCE_OPTIONAL else RESOURCES
     known = {base_name(element.get("id", "")) for element in cib.root.iter(*tags)}
     if given.resource and base_name(given.resource) not in known:

@@ -23,7 +23,7 @@ _CLONES = ("clone", "master")
 
 
 async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> list[str]:
-    """Perform the command, and return the lines that report it."""
+    """Run a modifying `crm_resource` command, such as --cleanup or --move, and return its output lines."""
     report: list[str] = []
     match given.command:
         case "cleanup" | "refresh":
@@ -56,7 +56,10 @@ async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace)
 
 
 def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
-    """Become `hashell resource restart`, which restores the target roles if it is interrupted."""
+    """Restart a resource by replacing this process with `hashell resource restart`.
+
+    That command restores the target roles if it is interrupted.
+    """
     if not locate(cib, resource):  # the shell would start it
         raise ToolError(f"cannot restart {resource}: it is not running", ExitCode.NOSUCH)
     if not cluster.live or find_source() != cluster.source:
@@ -94,7 +97,10 @@ def _count_pairs(owner: etree._Element, tag: str, name: str) -> int:
 
 
 def _meta_owners(resource: etree._Element, name: str) -> list[etree._Element]:
-    """Return the resources on which a meta attribute must change for the change to take effect on `resource`."""
+    """Return the elements on which to change a meta attribute so that it takes effect for a resource.
+
+    These may be the resource itself, its parent clone, or members that override the attribute.
+    """
     setters = [each for each in resource.iter(*RESOURCES) if _count_pairs(each, "meta_attributes", name)]
     parent = Cib.container_of(resource)
     if parent is not None and parent.tag in _CLONES:

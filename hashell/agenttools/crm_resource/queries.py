@@ -101,7 +101,7 @@ def _print_operations(cib: Cib, given: argparse.Namespace) -> None:
 
 
 def _call_order(operation: etree._Element) -> tuple[bool, int]:
-    """Sort by call id, with pending operations, which have none yet, at the end."""
+    """Return a sort key that orders operations by call id, with pending operations last."""
     call = integer_of(operation, "call-id")
     return call < 0, call
 

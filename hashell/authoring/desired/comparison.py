@@ -18,14 +18,17 @@ _REFERENCES = ("resource_ref", "obj_ref", "role", "role_ref", CHILD_REF)
 
 
 class Key(NamedTuple):
-    """The identity of an object. A remote node and its connection resource have the same name."""
+    """A unique key for a configuration object: its name, and whether it is a node.
+
+    The name alone is ambiguous, because a remote node shares it with its connection resource.
+    """
 
     name: str
     is_node: bool = False
 
 
 def index_objects(cib: Cib) -> dict[Key, Element]:
-    """Return all objects in document order."""
+    """Map the key of each configuration object to its XML element, in document order."""
     return {Key(object_id(element), element.tag == "node"): element for element in cib.objects()}
 
 
@@ -35,7 +38,10 @@ def identify(statement: Statement) -> Key:
 
 
 def compute_signature(element: Element, referenced: Collection[str] = ()) -> str:
-    """Return a text that is equal for elements with the same effect. Only the `referenced` ids are significant."""
+    """Return a canonical string for an XML element, so that equivalent configuration objects compare equal.
+
+    Ids are ignored unless they are references or are listed in `referenced`.
+    """
     has_id = element.tag in _REFERENCES or element.get("id") in referenced
     own = sorted(pair for pair in attributes(element) if has_id or pair[0] != "id")
     parts = []
@@ -54,5 +60,5 @@ def _is_plain(block: Element, referenced: Collection[str]) -> bool:
 
 
 def _sort_entries(entries: list[Element]) -> list[Element]:
-    """Sort nvpairs or operations. Duplicates keep their order, which decides between them."""
+    """Sort nvpairs or operations by name and interval. Duplicates keep their order, which sets precedence."""
     return sorted(entries, key=lambda entry: (entry.get("name", ""), entry.get("interval", "")))

@@ -20,7 +20,10 @@ from hashell.model.cib.three_way_merge import are_elements_equal
 
 
 def render_editable(config: Configuration) -> str:
-    """Return the statements with masked secrets, and without the values that the cluster keeps changing."""
+    """Render the configuration as crm text for editing, with secrets masked.
+
+    Values that the cluster updates by itself, such as promotion scores, are omitted.
+    """
     volatile = {pair.get("id") for pair in list_volatile_pairs(config.root)}
     return build_masked_copy(config, volatile).show(reveal=True) + "\n"
 
@@ -31,9 +34,9 @@ def compute_revision(text: str) -> str:
 
 
 def apply_edited(config: Configuration, original: str, statements: Sequence[Statement]) -> None:
-    """Apply the differences between `original`, from `render_editable`, and its edited statements.
+    """Update the configuration with the edits that a user made to its text form.
 
-    Raises HashellError, leaving `config` unchanged.
+    original: the unedited text, from `render_editable`. Raises HashellError, leaving `config` unchanged.
     """
     shown = {identify(each): each for each in config.parser.parse_text(original).statements}
     named = {identify(each) for each in statements}
@@ -69,7 +72,10 @@ def apply_edited(config: Configuration, original: str, statements: Sequence[Stat
 
 
 def _needs_applying(statement: Statement, original: Statement, deleted: Sequence[Key]) -> bool:
-    """Return whether a statement was edited, or still lists a deleted member, which applying it reports."""
+    """Return whether a crm statement was edited or still lists a deleted member resource.
+
+    In the latter case, applying the statement reports the dangling reference.
+    """
     element = statement.element
     if element.tag in CONTAINERS and any(Key(child.get("id") or "") in deleted for child in element):
         return True

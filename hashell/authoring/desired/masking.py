@@ -44,9 +44,10 @@ def build_masked_copy(config: Configuration, omitted: Collection[str | None] = (
 
 
 def restore_secrets(new: Element, old: Element | None) -> None:
-    """Replace the masks in an object with the values from its former version. Raises HashellError if one is unclear.
+    """Replace the masked secrets in an edited object with the real values from its previous version.
 
-    Ids cannot identify a value, because the text omits them and they are reassigned by position.
+    Raises HashellError unless each mask matches exactly one value. Ids cannot identify a value, because the text omits
+    them and they are reassigned by position.
     """
     former = [] if old is None else list(_iter_own(old))
     for element in _iter_own(new):
@@ -67,7 +68,7 @@ def restore_secrets(new: Element, old: Element | None) -> None:
 
 
 def _iter_own(element: Element) -> Iterator[Element]:
-    """Yield an object's elements, without those of its members."""
+    """Yield a configuration object's XML element and its descendants, skipping member resources."""
     yield element
     for child in element.iterchildren(etree.Element):
         if child.tag not in RESOURCES:
@@ -75,7 +76,7 @@ def _iter_own(element: Element) -> Iterator[Element]:
 
 
 def _describe_scope(pair: Element) -> list[str]:
-    """Return the rules, and the operation or alert recipient, for which an nvpair applies."""
+    """Return a key that tells same-named nvpairs apart: their rules and enclosing operation or alert recipient."""
     owners = pair.iterancestors("op", "recipient")
     return [
         *map(compute_signature, pair.iterfind("../rule")),

@@ -45,16 +45,17 @@ Element = etree._Element
 
 @dataclass
 class Leftovers:
-    """The parts of the target that the files do not specify."""
+    """The objects and settings that stay in the CIB although the applied configuration files omit them."""
 
     kept: list[tuple[str, Element | None]] = field(default_factory=list)  #: an object with one nvpair, or as a whole
     extra: list[str] = field(default_factory=list)  #: ids, and SET.NAME for properties and defaults
 
 
 def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: bool = False) -> Leftovers:
-    """Make `config.root` a new document in which the statements hold. Raises HashellError.
+    """Update a configuration to match crm statements, preserving run-time settings. Raises HashellError.
 
-    Objects that already have the specified meaning stay exactly as they are. prune: delete the extra ones.
+    `config.root` is replaced with a new document. Objects that already match stay exactly as they are. prune: delete
+    the objects that the statements omit.
     """
     leftovers = Leftovers()
     with config.attempt() as before:
@@ -104,16 +105,20 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
 
 
 def remove_object(config: Cib, element: Element) -> None:
-    """Remove one object and release its members. References to it stay, so that validation reports them."""
+    """Delete a configuration object, moving any member resources to the top level.
+
+    References to it are left in place, so that validation reports them.
+    """
     if element.tag in CONTAINERS:
         config.section("resources").extend(list(element.iterchildren(*RESOURCES)))
     detach(element)
 
 
 def _resolve_sets(config: Configuration, statements: Sequence[Statement]) -> None:
-    """Give each property or defaults statement the id of its set, so that every run chooses the same one.
+    """Assign an attribute set id to each `property`, `rsc_defaults` or `op_defaults` statement without one.
 
-    The rule and score of that set are reset, because applying a statement only adds to a set.
+    Every run then updates the same set. The rule and score of that set are reset, because applying a statement only
+    adds to a set.
     """
     named = {identify(each).name for each in statements}
     for statement in statements:
@@ -157,7 +162,10 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
 
 
 def _sort_out_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
-    """Keep, list or delete each option of a set that the files do not specify."""
+    """Handle the cluster properties or defaults of one set that the configuration files omit.
+
+    Run-time options are kept. Others are deleted if `prune` is set, and otherwise recorded as extra.
+    """
     for pair in block.findall("nvpair"):
         name = pair.get("name", "")
         if newer_name(name) in specified:
@@ -171,7 +179,10 @@ def _sort_out_options(block: Element, specified: dict[str, str], leftovers: Left
 
 
 def _keep_settings(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
-    """Copy and yield the node attributes and operators' meta attributes that the new definition does not set."""
+    """Copy run-time settings from an object's old definition to its new one, and yield the copied nvpairs.
+
+    These are node attributes and meta attributes such as target-role, unless the new definition sets them.
+    """
     if old.tag == "node":
         new.attrib.update([pair for pair in attributes(old) if pair[0] not in new.attrib])
     elif new.tag not in RESOURCES:
@@ -189,7 +200,10 @@ def _keep_settings(old: Element, new: Element, ids: IdStore) -> Iterator[Element
 
 
 def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
-    """Keep a resource stopped or unmanaged when it leaves the container that made it so. Yield the copied nvpairs."""
+    """Preserve a resource's inherited stopped or unmanaged state when it leaves its group or clone.
+
+    Yield the meta attributes that were copied to it.
+    """
     lineage = [new, *new.iterancestors(*CONTAINERS)]
     for container in old.iterancestors(*CONTAINERS):
         if any(each.get("id") == container.get("id") for each in lineage):
@@ -227,7 +241,7 @@ def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: L
 
 
 def _restore_equivalent(config: Configuration, current: dict[Key, Element]) -> None:
-    """Give each object whose meaning is unchanged its former XML, so that the commit does not touch it."""
+    """Restore the original XML of each object whose new definition is equivalent, so that the commit skips it."""
     referenced = config.style().referenced
     for key, new in index_objects(config).items():
         old = current.get(key)

@@ -21,14 +21,21 @@ _RUNTIME_PROPERTIES = (*DAEMON_PROPERTIES, "maintenance-mode", "stop-all-resourc
 
 
 def is_runtime_option(block: Element, name: str) -> bool:
-    """Return whether a cluster property or default is set at run time. Unknown properties are those of agents."""
+    """Return whether a cluster property or default is one that operators, daemons or agents set at run time.
+
+    Unknown properties are assumed to be set by resource agents.
+    """
     if block.tag != "cluster_property_set":
         return name in OPERATOR_META
     return name in _RUNTIME_PROPERTIES or NEWER_NAMES.get(name, name) not in PROPERTIES
 
 
 def list_runtime_constraints(cib: Element) -> list[Element]:
-    """Return the constraints of `move` and `ban`, of DRBD's fence-peer handler, and of secrets that a node lacks."""
+    """Return the location constraints that were created at run time rather than by configuration files.
+
+    They come from `move` and `ban`, from DRBD's fence-peer handler, or keep a resource off a node that lacks its
+    secret.
+    """
     locations = cib.iterfind("configuration/constraints/rsc_location")
     return [each for each in locations if each.get("id", "").startswith(("cli-", "drbd-fence-by-"))] + list_bans(cib)
 
@@ -60,7 +67,7 @@ def list_volatile_pairs(cib: Element) -> list[Element]:
 
 
 def find_matching_set(owner: Element, block: Element) -> Element | None:
-    """Return the owner's attribute set that applies under the same conditions as `block`."""
+    """Find an object's attribute set with the same type, rules, score and id-ref as a given set, or None."""
 
     def list_conditions(each: Element) -> list[str | None]:
         return [each.get("score"), each.get("id-ref"), *map(compute_signature, each.findall("rule"))]
@@ -70,7 +77,7 @@ def find_matching_set(owner: Element, block: Element) -> Element | None:
 
 
 def carry_over(pair: Element, owner: Element, ids: IdStore) -> None:
-    """Copy an nvpair of another CIB to `owner`, with its set if necessary.
+    """Copy an nvpair from the old CIB into an object of the new one, creating its attribute set if needed.
 
     Ids are preserved where they are free, because rolling upgrades recognize their own settings by them.
     """

@@ -65,7 +65,10 @@ def group_by_commit(done: Iterable[LoggedCommand]) -> Iterator[LoggedCommand]:
 
 
 def _atomic_script(drawn: Sequence[LoggedCommand], *, is_committed: bool) -> str:
-    """Return a script that applies edits atomically. Several use a shadow CIB, or each would be its own commit."""
+    """Return a script of hashell commands that applies a draft's edits in a single commit.
+
+    Multiple commands go through a shadow CIB, because each would otherwise commit separately.
+    """
     commands = join_commands(drawn).split(_NEXT)  # a resumed draft's entry holds several commands
     last = max((number for number, command in enumerate(commands, 1) if command == DISCARD), default=0)
     commands = commands[last:]

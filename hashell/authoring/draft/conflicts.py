@@ -18,7 +18,10 @@ class DraftConflict:
 
 
 def describe_conflict(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> DraftConflict:
-    """Return the conflict for an object, falling back to the descriptions in `clashes` if the crm text is equal."""
+    """Describe a merge conflict as a diff between the cluster's and the draft's version of an object.
+
+    If both have the same crm text, the messages in `clashes` are used instead.
+    """
     return DraftConflict(
         name, tuple(changed_lines(statement_lines(theirs, name), statement_lines(mine, name)) or clashes)
     )

@@ -67,7 +67,10 @@ class Finding:
 
 
 class Notes:
-    """A non-interactive Dialogue that collects messages. It never prompts, since the user has seen the review."""
+    """A collector of validation and commit messages, to be displayed later.
+
+    It never prompts, because the user has already reviewed the changes.
+    """
 
     def __init__(self) -> None:
         self.lines: list[str] = []
@@ -122,10 +125,10 @@ class Draft:
     def put(
         self, text: str, instead: str = "", written: Element | None = None, *, settled: bool = False
     ) -> DraftConflict | None:
-        """Apply crm statements, replacing the object `instead` if given.
+        """Apply crm statements to the draft, optionally replacing an existing object.
 
-        `written` is the CIB on which the text was based; later changes to the object are merged. On a conflict, change
-        nothing and return both versions, unless `settled` lets the statements win.
+        instead: the id of that object. written: the CIB on which the text was based; later changes to the object are
+        merged. On a conflict, change nothing and return both versions, unless `settled` lets the statements win.
         """
         statements = self._statements(text)
         trial, renamed, clashes = self._try_statements(statements, instead, written)
@@ -147,9 +150,9 @@ class Draft:
     def _try_statements(
         self, statements: Sequence[Statement], instead: str, written: Element | None
     ) -> tuple[Configuration, bool, tuple[MergeConflict, ...]]:
-        """Apply statements to a copy. Return it, whether `instead` was renamed, and any conflicts.
+        """Apply crm statements to a copy of the draft, resolving conflicts in favour of the statements.
 
-        The statements win all conflicts.
+        Return the copy, whether the replaced object was renamed, and the conflicts.
         """
         now = self.config.root
         if written is None or not instead:
@@ -177,7 +180,10 @@ class Draft:
         self._note(f"configure delete {'--force ' if force else ''}{' '.join(ids)}")
 
     def switch_fencing_on(self) -> None:
-        """Enable fencing in the same property set and under the same option name, so that it cannot be overridden."""
+        """Enable fencing in the draft by changing the cluster property that currently disables it.
+
+        A property added in another set or under an alias could be overridden by the existing one.
+        """
         pair = self.config.query.options().source("stonith-enabled")
         if pair is not None and (options := pair.getparent()) is not None:
             self.put(f"property {object_id(options)}: {pair.get('name')}=true")
@@ -263,7 +269,10 @@ class Draft:
         return self._space.diff_of(self.marks()) or self._space.diff()
 
     def look_ahead(self, text: str, instead: str = "", written: Element | None = None) -> tuple[Element, list[Finding]]:
-        """Return the CIB that `put` would produce and the findings for the objects it changes, without applying it."""
+        """Preview crm statements: return the resulting CIB and its validation findings, leaving the draft as is.
+
+        Only the objects that the statements change are validated.
+        """
         trial, _, _ = self._try_statements(self._statements(text), instead, written)
         touched = [trial.find(name) for name, mark in differences(self.config, trial).items() if mark != GONE]
         found = check(trial, [element for element in touched if element is not None])
@@ -299,7 +308,7 @@ class Draft:
         return self._space.present()
 
     def disconnect_if_source_changed(self) -> None:
-        """Drop the connection if the monitor has switched to another node, because the old one may be lost."""
+        """Close the draft's cluster connection if the UI has switched to another node, as the old one may be down."""
         opened = self._connection.opened
         if opened is not None and opened.source != self._connection.place():
             self._connection.end()

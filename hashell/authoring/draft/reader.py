@@ -13,7 +13,10 @@ from hashell.ra.catalogue import known_names
 
 
 class DraftReader:
-    """Reads agent names and metadata over its own connection. The configuration comes from the draft instead."""
+    """Loads agent names and metadata for completion in the editor, over a separate cluster connection.
+
+    It does not read the configuration, which comes from the draft.
+    """
 
     def __init__(self, connect: Callable[[], Connection]) -> None:
         self._connection = connect()

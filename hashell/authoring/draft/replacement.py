@@ -13,10 +13,10 @@ from hashell.grammar.tree import Statement, keyword_of
 
 
 def put_statements(config: Configuration, statements: Sequence[Statement], instead: str = "") -> bool:
-    """Apply statements, replacing the object `instead` if given. Return whether that object was renamed.
+    """Apply crm statements, optionally replacing an existing object. Return whether that object was renamed.
 
-    References follow a renamed object, and obsolete settings that it already has are not converted. Raises
-    HashellError, leaving the configuration unchanged.
+    instead: the id of the object to replace. References follow a renamed object, and obsolete settings that it already
+    has are not converted. Raises HashellError, leaving the configuration unchanged.
     """
     if not instead:
         apply_statements(config, statements, Mode.CREATE)

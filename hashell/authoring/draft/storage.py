@@ -73,9 +73,9 @@ class DraftStore:
             raise failed(f"cannot save the draft: {path}: {error.strerror or error}", reason="cannot-write") from None
 
     def add(self, before: Element, after: Element, command: str) -> None:
-        """Save the draft, merged with any that another monitor has saved meanwhile. This one wins conflicts.
+        """Save the draft, merging it with one that another editor session has saved meanwhile.
 
-        Raises HashellError.
+        This session's changes win any conflict. Raises HashellError.
         """
         other = self._read(before)
         if other is not None:

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 
 def find_unstartable(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
-    """Map each resource that cannot start to the reason: its own finding, or a dependency that cannot start."""
+    """Map each resource that cannot start to the reason.
+
+    The reason is a missing agent, file or network, or a dependency that cannot start.
+    """
     found: dict[str, str] = {}
     for finding in findings:
         if isinstance(finding.diagnostic, (AbsentAgent, AbsentFile, NoNetwork)):

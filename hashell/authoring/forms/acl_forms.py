@@ -28,7 +28,10 @@ _ABOUT = {
 
 @dataclass(frozen=True)
 class Permission:
-    """A field binding for one permission of a role, in crm syntax. An empty `ident` adds a new one."""
+    """Binds a form field to one permission of an ACL role, written in crm syntax.
+
+    ident: the permission's id, or "" to add a new permission.
+    """
 
     parser: CrmParser
     ident: str = ""

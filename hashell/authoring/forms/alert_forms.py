@@ -47,7 +47,10 @@ class Selection:
 
 @dataclass(frozen=True)
 class Recipient:
-    """A field binding for one alert recipient. An empty `ident` adds a new one."""
+    """Binds a form field to one recipient of an alert.
+
+    ident: the recipient's id, or "" to add a new recipient.
+    """
 
     ident: str = ""
 

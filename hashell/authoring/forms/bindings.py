@@ -113,7 +113,7 @@ def _parse_pairs(value: str) -> dict[str, str]:
 
 @dataclass(frozen=True)
 class OtherPairs:
-    """A binding to all nvpairs of a set type that have no field of their own, as `name=value name=value`."""
+    """Binds a catch-all form field to the nvpairs that have no dedicated field, as `name=value` words."""
 
     tag: str
     known: Collection[str] = ()
@@ -138,9 +138,10 @@ class OtherPairs:
 
 @dataclass(frozen=True)
 class Operation:
-    """A binding to an attribute of the operation `ident`, or of a new one created from `advised`.
+    """Binds a form field to one attribute of a resource operation, such as the monitor timeout.
 
-    Clearing an `essential` attribute, such as a monitor's interval, removes the operation.
+    ident: the operation's id. A missing operation is created with the recommended attributes in `advised`. Clearing an
+    `essential` attribute, such as a monitor's interval, removes the operation.
     """
 
     name: str
@@ -203,7 +204,10 @@ class Members:
 
 @dataclass(frozen=True)
 class ChildAttributes:
-    """A binding to all attributes of the child `ident` of `inside` (a new child if empty), as `name=value` words."""
+    """Binds a form field to the attributes of a nested XML element, written as `name=value` words.
+
+    inside: the tag of the element's parent. ident: the element's id, or "" to add a new element.
+    """
 
     inside: str
     tag: str

@@ -57,9 +57,9 @@ class CatalogueEntry:
 
 
 def list_catalogue(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[CatalogueEntry]:
-    """Return all catalogue entries: wizards, well-known and installed agents, and other object types.
+    """List everything that a user can add: wizards, well-known and installed agents, and other object types.
 
-    `only` means that the cluster is running, so entries whose agents are not installed are marked as absent.
+    Set `only` for a running cluster, to mark entries whose agents are not installed as absent.
     """
     known, there = purposes(), set(installed)
     places = {name: place for place, name in enumerate(known)}

@@ -93,13 +93,16 @@ class ElementForm:
 
 
 def free_id(config: Configuration, wanted: str) -> str:
-    """Return `wanted` if it is unused, otherwise with the first numeric suffix that makes it unique."""
+    """Return an unused object id: the requested one, with a numeric suffix if it is already taken."""
     names = (wanted, *(f"{wanted}-{number}" for number in range(2, 1000)))
     return next((name for name in names if config.find(name) is None), wanted)
 
 
 def id_slot(proposed: str = "") -> Slot:
-    """Return the id field. A new object defaults to `proposed`; changing an existing object's id renames it."""
+    """Return the form field for an object's id. Changing the id of an existing object renames it.
+
+    proposed: the default id for a new object.
+    """
     about = "the object's name in the cluster" if proposed else "changing the id also updates all references"
     return Slot(Field("id", about, "", kind="id", required=not proposed, default=proposed), Attribute("id"))
 

@@ -33,7 +33,7 @@ def option_field(option: Option, section: str, *, first: bool = False) -> Field:
 
 
 def option_slots(options: Iterable[Option], section: str, tag: str, first: Collection[str] = ()) -> list[Slot]:
-    """Return a field for each option, bound to an nvpair in the attribute set `tag`."""
+    """Return a form field for each option, bound to an nvpair in an attribute set of the given type."""
     return [Slot(option_field(o, section, first=o.name in first), Pair(tag, o.name)) for o in options]
 
 

@@ -142,7 +142,7 @@ def _parameters(
 
 
 def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
-    """Return the parameter values that apply while a field is empty: from templates, references and parents."""
+    """Return the parameter values that a resource inherits from templates, id references and parents."""
     parameters = query.parameters(element)
     return {
         name: setting.value

@@ -30,7 +30,10 @@ class Line:
 
 @dataclass(eq=False)
 class Box:
-    """A graph node, placed at `x`, `y` by the layout. A `bare` box is a placeholder where an edge crosses a layer."""
+    """A box in the constraint graph, usually for one resource, with its text lines and position.
+
+    A `bare` box is only a placeholder where an edge crosses a layer.
+    """
 
     name: str
     kind: str = ""
@@ -100,7 +103,10 @@ def _members(element: Element, depth: int = 0) -> Iterator[tuple[int, Element]]:
 
 
 def _add_constraint_lines(box: Box, name: str, said: dict[str, list[Note]], promoted: set[str], indent: str) -> None:
-    """Add a resource's own constraints to its box, and a port for constraints on its promoted role."""
+    """Add a text line for each of a resource's location and ticket constraints to its box in the graph.
+
+    If constraints refer to its promoted role, also add a line at which their edges attach.
+    """
     if name in promoted:
         box.add(Line(f"{indent}▲ {PROMOTED}", name, style="mark"), port_of(name, True))
     for note in said.get(name, ()):
@@ -109,7 +115,7 @@ def _add_constraint_lines(box: Box, name: str, said: dict[str, list[Note]], prom
 
 
 def _non_resource_box(configuration: Element, name: str, said: dict[str, list[Note]], promoted: set[str]) -> Box:
-    """Return the box for a tag, a template, a resource pattern or a dangling reference."""
+    """Return the constraint graph's box for a tag, template, resource pattern or dangling reference."""
     kinds = {"tags/tag": "tag", "resources/template": "template"}
     there = (kind for path, kind in kinds.items() for e in configuration.iterfind(path) if e.get("id") == name)
     box = Box(name, "pattern" if name.startswith("/") else next(there, "missing"))

@@ -11,7 +11,7 @@ from hashell.lightclass import dataclass, field
 
 
 class End(NamedTuple):
-    """An edge endpoint: one row of a box."""
+    """The point where an edge of the constraint graph attaches: a resource's box and a text row in it."""
 
     box: Box
     row: int
@@ -23,9 +23,9 @@ class End(NamedTuple):
 
 @dataclass(eq=False)
 class Edge:
-    """An edge for all constraints between two endpoints. `flipped` means it was reversed to break a cycle.
+    """An edge of the constraint graph, representing all constraints between the same two endpoints.
 
-    `way` holds its placeholder boxes in the layers that it crosses.
+    flipped: the edge was reversed to break a cycle. way: its placeholder boxes in the layers that it crosses.
     """
 
     left: End
@@ -120,7 +120,10 @@ def _depths(boxes: Sequence[Box], wires: Sequence[Edge]) -> dict[int, int]:
 
 
 def _assign_rows(part: Component) -> None:
-    """Assign each box a row: level with its topmost predecessor, but below the earlier boxes of its layer."""
+    """Compute the vertical position of each box in a connected component of the constraint graph.
+
+    A box is level with its topmost predecessor, but below the earlier boxes of its layer.
+    """
     arriving: dict[int, list[End]] = {}
     for wire in part.wires:
         for left, right in wire.steps:

@@ -1,4 +1,7 @@
-"""Extraction of one host's VRRP instances. Each line that contributes to them is marked as consumed."""
+"""Extraction of the VRRP instances from one host's keepalived.conf.
+
+Each line that is used is marked as translated, so that the others can be reported.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ class Instance:
 
 
 class HostConfiguration:
-    """The instances in a host's files, and warnings about behaviour that the translation changes."""
+    """The VRRP instances in one host's keepalived.conf, with warnings about behaviour that will change."""
 
     def __init__(self, host: str, items: Sequence[Item]) -> None:
         self.remarks: list[Warned] = []
@@ -93,7 +96,7 @@ class HostConfiguration:
             member.services.update(services)
 
     def _track_services(self, owner: Item) -> Iterator[tuple[str, str]]:
-        """Yield the service and monitor interval for each of the owner's tracking scripts that can be translated."""
+        """Yield (service, monitor interval) for each `track_script` entry that can become a cluster resource."""
         for entry in _open_blocks(owner, "track_script"):
             script = self._scripts.get(entry.name)
             command = script.find("script") if script else None
@@ -130,7 +133,7 @@ def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:
 
 
 def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
-    """Consume the headers of all blocks with these names and yield their entries."""
+    """Yield the entries of the named keepalived.conf blocks, marking the block headers as translated."""
     for block in parent.inside:
         if block.name in names:
             block.consume()
@@ -138,7 +141,7 @@ def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
 
 
 def _consume_value(parent: Item, name: str, pattern: re.Pattern[str]) -> str:
-    """Consume and return the last valid value of a setting, or ""."""
+    """Return the last valid value of a keepalived setting, or "", and mark its line as translated."""
     value = ""
     for item in reversed(parent.inside):
         if item.name != name:

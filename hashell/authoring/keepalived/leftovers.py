@@ -1,4 +1,4 @@
-"""Warnings for all input that the translation did not consume, so that no keyword can be dropped silently."""
+"""Warnings about the untranslated parts of keepalived.conf, so that no setting is dropped silently."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ _HINTS = (
 
 
 def report_leftovers(items: Sequence[Item]) -> Iterator[Warned]:
-    """Yield a warning for each unconsumed line or word. A warning about a whole block covers its contents."""
+    """Yield a warning for each line or word of keepalived.conf that was not translated.
+
+    A warning about a whole block covers its contents.
+    """
     for item in items:
         if item.unused is None:
             yield _warn(item, " ".join([item.name, *item.words]))

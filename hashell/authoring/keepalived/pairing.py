@@ -1,4 +1,7 @@
-"""Matching of instances across hosts. Instance and interface names are local to a host, so they play no part."""
+"""Matching of the VRRP instances in different hosts' keepalived configurations.
+
+Instance and interface names are local to a host, so they are ignored.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from hashell.client.diagnostics import Warned
 
 
 def pair_instances(instances: Sequence[Instance]) -> list[list[Instance]]:
-    """Partition instances into units that move together: those linked by an address or a sync group.
+    """Group the VRRP instances that fail over together because they share an address or a sync group.
 
     An equal router id is not enough, because separate networks can reuse one.
     """
@@ -35,7 +38,7 @@ def pair_instances(instances: Sequence[Instance]) -> list[list[Instance]]:
 
 
 def report_conflicts(unit: Sequence[Instance], hosts: Sequence[str], *, named: bool) -> Iterator[Warned]:
-    """Yield a warning for each difference between a unit's instances that the output does not preserve."""
+    """Yield a warning for each difference between matched VRRP instances that is lost in translation."""
     for instance in unit:
         for message, hint in _find_conflicts(instance, unit, hosts, named):
             yield Warned(message=f"{instance.name}: {message}", hint=hint, place=instance.place)

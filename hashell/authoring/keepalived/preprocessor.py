@@ -81,7 +81,10 @@ class Preprocessor:
             yield from self.expand(text, name, depth)
 
     def _count(self, text: str, place: Place) -> str:
-        """Return `text` after counting it against the size limit, since expansion can grow exponentially."""
+        """Add a text's length to the size of the expanded configuration, and return the text unchanged.
+
+        Raises HashellError above the size limit, because expansion can grow exponentially.
+        """
         self._size += len(text) + 1
         if self._size > MAX_SIZE:
             raise input_error(place, f"the configuration expands to over {MAX_SIZE >> 20} MiB", "import it in parts")

@@ -24,11 +24,11 @@ class Item:
     hint: str = ""  #: the explanation to report with the untranslated part
 
     def consume(self, count: int = 0) -> None:
-        """Mark the name and the first `count` words as translated."""
+        """Mark this line's keyword and its first `count` arguments as translated to crm syntax."""
         self.unused = self.words[count:]
 
     def reject(self, hint: str) -> None:
-        """Mark the whole item as untranslated, with the reason or remedy."""
+        """Mark this line or block as untranslatable, with a hint to show in the warning."""
         self.unused, self.hint = None, hint
 
     def find(self, name: str) -> Item | None:
@@ -53,7 +53,7 @@ class _Tree:
         return self.open[-1].inside if self.open else self.top
 
     def add(self, words: list[str], place: Place) -> None:
-        """Add an item for the words of a line, or of its part before a brace."""
+        """Append a parsed line or block header of keepalived.conf to the innermost open block."""
         if words:
             self._current_block.append(Item(words[0], words[1:], place))
             self._stray += not self.open
@@ -63,7 +63,7 @@ class _Tree:
             )
 
     def begin(self, place: Place) -> None:
-        """Open a block for the preceding item, which may be on the previous line."""
+        """Handle an opening brace: start the body of the preceding keyword, which may be on the previous line."""
         if not self._current_block:
             raise _brace_error(place, "a { without a name before it")
         if len(self.open) == MAX_NESTING:

@@ -1,4 +1,4 @@
-"""Generation of configure statements from paired instances."""
+"""Generation of crm statements from keepalived's VRRP instances."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ _DERIVED = re.compile(r"-(?=instance_attributes|meta_attributes|monitor-|bootstr
 
 
 class ScriptWriter:
-    """Writes statements with unique ids. `nodes` is empty if the node names are unknown."""
+    """Generates crm statements with unique ids for VRRP instances imported from keepalived.
+
+    `nodes` is empty if the node names are unknown.
+    """
 
     def __init__(self, nodes: Sequence[str]) -> None:
         self._nodes = nodes
@@ -25,7 +28,7 @@ class ScriptWriter:
         self._clones: dict[str, str] = {}
 
     def write(self, units: Sequence[Sequence[Instance]]) -> Iterator[str]:
-        """Yield the statements for the tracked services, then those for each unit."""
+        """Yield the crm statements for the services that keepalived tracks, then for each group of VRRP instances."""
         tracked = [pair for unit in units for instance in unit for pair in instance.services.items()]
         for service in dict(tracked):
             seconds = min(int(interval) for name, interval in tracked if name == service)
@@ -72,7 +75,7 @@ class ScriptWriter:
 
 
 def _format_params(by_node: Mapping[str, Mapping[str, str]]) -> str:
-    """Format the parameters that all nodes share, then a set with a rule for each node's own."""
+    """Format a resource's `params` clauses: one for shared values, and rule-based ones for per-node values."""
     first = next(iter(by_node.values()))
     shared = [pair for pair in first.items() if all(pair in values.items() for values in by_node.values())]
     words = ["params", *(name_value(*pair) for pair in shared)]

@@ -16,7 +16,10 @@ _KEYWORDS = ("vrrp_", "global_defs", "virtual_", "static_", "bfd_instance", "tra
 
 
 class Translation:
-    """Translates `files`, whose keys are node names if `named` and file names otherwise. Raises HashellError."""
+    """The translation of parsed keepalived configurations into crm statements and warnings.
+
+    `files` is keyed by node name if `named` is true, and otherwise by file name. Raises HashellError.
+    """
 
     def __init__(self, files: Mapping[str, Sequence[Item]], *, named: bool) -> None:
         remarks: list[Warned] = []

@@ -1,4 +1,4 @@
-"""Updates to the slot values of a constraint sentence, which keep dependent slots consistent."""
+"""Edits to the field values of a constraint in the editor, keeping dependent fields consistent."""
 
 from __future__ import annotations
 
@@ -36,7 +36,10 @@ ANOTHER, OTHERWISE, OTHERS, AT_TIMES = "and", "or", "others", "times"
 
 
 def initial_values(relation: str, subject: str, other: str = "") -> dict[str, str]:
-    """Return the initial slot values of a constraint on `subject`, one or more resources separated by spaces."""
+    """Return the editor's default field values for a new constraint.
+
+    subject: the constrained resources, separated by spaces.
+    """
     values = {"keyword": KEYWORDS[relation], "id": "", "relation": relation}
     match KEYWORDS[relation]:
         case "location":
@@ -60,7 +63,10 @@ def subject_of(values: Values) -> str:
 
 
 def _other(values: Values) -> str:
-    """Return the resources on the other side of a two-sided colocation or order, else ''."""
+    """Return the resources that a constraint's subject is colocated with or ordered after.
+
+    Return '' unless the constraint is a two-sided colocation or order.
+    """
     if values["keyword"] not in ("colocation", "order") or not is_pair(values):
         return ""
     return values.get("1.resources" if values["keyword"] == "order" else "2.resources", "")
@@ -72,13 +78,13 @@ def _target(names: str) -> str:
 
 
 def update_slot(values: Values, slot: str, value: str) -> dict[str, str]:
-    """Return the slot values with one changed and its dependent slots adjusted."""
+    """Return a constraint's field values with one field changed and the dependent fields adjusted."""
     new = _apply_slot_change(values, slot, value)
     return new if slot == "2.action" else _preserve_then_action(values, new)
 
 
 def _preserve_then_action(old: Values, new: dict[str, str]) -> dict[str, str]:
-    """Preserve an order's then-action if the edit has changed its implicit default."""
+    """Set an order constraint's `then-action` explicitly if an edit would otherwise change its default."""
     if old["keyword"] != "order" or new["keyword"] != "order" or len(parts_of(new)) < 2:
         return new
     then = then_action(old) if len(parts_of(old)) == len(parts_of(new)) else new.get("2.action") or "start"
@@ -121,7 +127,10 @@ def _change_relation(values: Values, slot: str, relation: str) -> dict[str, str]
 
 
 def _change_location(new: dict[str, str], head: str, where: str) -> dict[str, str]:
-    """Add a default condition if the location is rule-based, or remove the conditions if it names a node."""
+    """Update a location constraint's field values when its target switches between a node and a rule.
+
+    A rule gets a default condition; choosing a node removes all conditions.
+    """
     if where != NODES_WHERE:
         return _without_conditions(new, head)
     if key(part_of(head, 1), "attribute") in new:
@@ -145,7 +154,10 @@ def _without_conditions(values: Values, head: str) -> dict[str, str]:
 
 
 def _change_attribute(old: Values, new: dict[str, str], part: str, attribute: str) -> dict[str, str]:
-    """Change a condition's attribute. An empty one removes it, and a switch to or from `date` resets its test."""
+    """Return a location rule's form values after changing the node attribute that one condition tests.
+
+    An empty attribute removes the condition. A switch to or from `date` resets its comparison.
+    """
     head = part[: part.rindex("if")]
     if not attribute:
         kept = [found for found, each in zip(_conditions(old, head), parts_in(old, head)) if each != part]
@@ -182,7 +194,7 @@ def _remove_resource_set(values: Values, gone: int) -> dict[str, str]:
 
 
 def additions(values: Values) -> Iterator[tuple[str, str]]:
-    """Yield the optional clauses that a sentence can take, as (argument for `add_clause`, description)."""
+    """Yield (key, description) for each clause that a user can add to a constraint, such as another condition."""
     if values.get("where") == NODES_WHERE:
         yield ANOTHER, "another condition; all must be true"
         yield OTHERWISE, "another condition; any one must be true"
@@ -193,7 +205,7 @@ def additions(values: Values) -> Iterator[tuple[str, str]]:
 
 
 def add_clause(values: Values, what: str) -> dict[str, str]:
-    """Return the slot values with an optional clause appended."""
+    """Return a constraint's field values with another rule condition, time limit or resource set added."""
     if what == OTHERS:
         part, qualifier = str(len(parts_of(values)) + 1), "action" if values["keyword"] == "order" else "role"
         new = {**values, key(part, "resources"): "", key(part, qualifier): "", key(part, "how"): ""}

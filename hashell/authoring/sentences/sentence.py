@@ -82,7 +82,10 @@ class Sentence:
         return slot_field(self.config, self.values, slot)
 
     def offered(self, slot: str) -> tuple[Choice, ...]:
-        """Return a slot's choices, without resources related to those in other slots, and with fence devices last."""
+        """Return the choices to offer for one field of a constraint sentence.
+
+        Resources used in other fields are omitted, as are their parents and children. Fence devices come last.
+        """
         field = self.slot(slot)
         if field.kind != "resources":
             return field.choices
@@ -93,7 +96,7 @@ class Sentence:
         return tuple(sorted(found, key=lambda choice: is_fence_agent(choice.about)))
 
     def with_value(self, slot: str, value: str) -> Sentence:
-        """Return a copy with a new value in one slot, which may add or remove other slots."""
+        """Return a copy of this constraint sentence with one field changed, which may add or remove other fields."""
         if slot == "id":
             return replace(self, values={**self.values, "id": value}, named=True)
         if slot == MORE and value in _RARE:
@@ -132,7 +135,10 @@ class Sentence:
         return tuple(Choice(*one) for one in found)
 
     def _is_hidden(self, piece: Piece) -> bool:
-        """Return whether to hide a slot at its default value: a rare option, or a non-promotable resource's role."""
+        """Return whether to omit a field from the displayed constraint sentence.
+
+        Rarely used options, and the role of a non-promotable resource, are omitted while they have their default value.
+        """
         if not piece.usual:
             return False
         if piece.slot in _RARE:

@@ -32,7 +32,7 @@ _RULES = "configuration/constraints/rsc_location"
 
 
 class FencingGap(NamedTuple):
-    """Why a node cannot be fenced: it has no device, or the device is stopped or `barred` from other nodes."""
+    """The reason why a node cannot be fenced: its device is missing, stopped or banned from the other nodes."""
 
     device: str = ""
     barred: bool = False
@@ -66,7 +66,7 @@ def find_fencing_gaps(root: Element, users: Users | None = None) -> dict[str, Fe
 
 
 def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield those of the unfenceable `nodes` that the topology or a watchdog setting explains, with the cause."""
+    """Yield (node, cause) for each node left unfenceable by the fencing topology or a watchdog setting."""
     query = CibQuery(root)
     watchdogs = [device.id for device in find_fence_devices(query) if device.agent == WATCHDOG_AGENT]
     for each in fencing_of_nodes(root, switched_off=True):
@@ -135,7 +135,10 @@ def fencing_gap_warnings_for_edit(before: Cib, after: Cib) -> Iterator[Warned]:
 
 
 def device_users(root: Element, wall: float) -> Users:
-    """Map each device to the nodes that may use it at `wall` (epoch seconds), or return {} if nothing restricts any."""
+    """Map each fence device to the nodes that may use it, or return {} if no device is restricted.
+
+    wall: the time at which rules are evaluated, in epoch seconds.
+    """
     anywhere = all(map(is_true, CibQuery(root).options().possible("symmetric-cluster")))
     if anywhere and root.find(_RULES) is None:
         return {}
@@ -154,7 +157,10 @@ def device_users(root: Element, wall: float) -> Users:
 
 
 def _with_transient(part: Element, root: Element) -> Element | None:
-    """Return a copy of `part` with the transient attributes that its rules use made permanent, or None if unused."""
+    """Return a copy of a reduced CIB, adding the transient node attributes that its location rules test.
+
+    They are taken from the full CIB and stored as permanent attributes. Return None if there are none.
+    """
     asked = {expression.get("attribute") for expression in part.iterfind(f"{_RULES}//expression")}
     pairs = [
         pair for pair in root.iterfind("status/node_state/transient_attributes//nvpair") if pair.get("name") in asked
@@ -197,9 +203,10 @@ def _ids(element: Element) -> set[str]:
 
 
 def _find_barred_devices(root: Element, users: Users) -> dict[str, str]:
-    """Map each node whose devices no other online node may use to one of those devices.
+    """Find the nodes that cannot be fenced because their fence device is banned from all other online nodes.
 
-    Nodes that have shut down cleanly, and nodes without any online peer, are omitted.
+    Return one such device id per node. Nodes that have shut down cleanly, and nodes without any online peer, are
+    omitted.
     """
     if not users:
         return {}

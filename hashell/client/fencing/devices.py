@@ -58,7 +58,10 @@ class NodeFencing:
         return bool(self.inside) or self.can_be_fenced()
 
     def can_be_fenced(self, without: Collection[FenceDevice] = ()) -> bool:
-        """Return whether the node can be fenced without the given devices. A level needs all of its devices."""
+        """Return whether the node can still be fenced if the given devices are unavailable.
+
+        A fencing topology level works only if all of its devices do.
+        """
         if self.watchdog:
             return True
         useless = [device for device in self.devices if device.missing or device in without]
@@ -161,7 +164,10 @@ def suggest_device_command(root: Element, node: str) -> str:
 
 
 def _value_or_placeholder(name: str, value: str) -> str:
-    """Return a boolean value as is, and a placeholder for any other, which may be secret or node-specific."""
+    """Return the value to show for a fence device parameter in a suggested command.
+
+    Only booleans are copied. Other values become placeholders, because they may be secret or node-specific.
+    """
     return value if boolean(value) is not None and name not in _OF_ONE_NODE else name.upper()
 
 
@@ -222,7 +228,7 @@ def _has_failed(op: Element) -> bool:
 
 
 def find_nodes_with_failed_fencing(root: Element) -> dict[str, str]:
-    """Map each node whose fencing depends on failed devices to one of those devices."""
+    """Map each node that cannot be fenced because of failed fence devices to the id of one such device."""
     results = {device.id: latest_device_result(root, device.id) for device in find_fence_devices(CibQuery(root))}
     failed = {name for name, known in results.items() if known is not None and not known.good}
     if not failed:

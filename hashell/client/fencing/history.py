@@ -34,7 +34,10 @@ class FencingEvent:
 
     @property
     def by_hand(self) -> bool:
-        """Whether a user only confirmed that the node was down. If it was not, its resources ran twice."""
+        """Whether a user manually confirmed that the node was down, instead of a device fencing it.
+
+        A false confirmation lets the node's resources run twice.
+        """
         from hashell.stack.wire.stonithd.operation import A_HUMAN
 
         return self.delegate == A_HUMAN
@@ -46,7 +49,7 @@ class FencingEvent:
 
     @property
     def done(self) -> str:
-        """The phrase that reports success after the node's name, such as "was fenced"."""
+        """The wording for this fencing action's success: "was fenced" or "was confirmed by hand to be down"."""
         return "was confirmed by hand to be down" if self.by_hand else "was fenced"
 
     @classmethod

@@ -24,7 +24,7 @@ Element = etree._Element
 
 
 class SecretDelivery:
-    """Copies the secrets that the change from CIB `old` to CIB `new` requires to the nodes.
+    """Copies secret files to the nodes that will need them after a CIB change.
 
     With `force`, an undeliverable secret is only a warning, and its resource is banned from any node that is down.
     """
@@ -41,7 +41,10 @@ class SecretDelivery:
         self._before, self._after = required_secrets(old), required_secrets(new)
 
     def commit(self, draft: Element, commit: Callable[[], object]) -> None:
-        """Deliver the secrets, add bans to `draft`, then call `commit`. Rolls back if that raises."""
+        """Copy newly required secrets to the nodes, then commit the CIB change. Restore the files on failure.
+
+        Bans for nodes that could not receive a secret are added to `draft` before the commit.
+        """
         self._check_reused_names()
         had, needs = self._find_users(self._old, self._before), self._find_users(self._new, self._after)
         lacking = {secret: [n for n in nodes if n not in had.get(secret, ())] for secret, nodes in needs.items()}
@@ -84,7 +87,10 @@ class SecretDelivery:
         return {secret: [n for n in nodes if find_ban(cib, secret, n) is None] for secret, nodes in holders.items()}
 
     def _find_origins(self, secret: Secret) -> list[Secret]:
-        """Return the secrets of the old CIB whose value this one continues. A rename keeps the id of the nvpair."""
+        """Return the secrets in the old CIB from which a secret in the new CIB can take its value.
+
+        They are matched by nvpair id, which survives renaming a resource.
+        """
         if secret in self._before:
             return [secret]
         related = [old for old, pair in self._before.items() if pair == self._after[secret]]
@@ -102,7 +108,7 @@ class SecretDelivery:
             self._object(message, secret, "sync", allow=node not in self._known)
 
     def _object(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
-        """Refuse the commit, or only warn if it is allowed or forced."""
+        """Raise HashellError for a problem with a secret, or only warn if it is tolerable or the commit is forced."""
         if not (allow or self._force):
             raise failed(
                 f"{message}; nothing was committed",

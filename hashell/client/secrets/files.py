@@ -73,7 +73,7 @@ def read_copies(host: Host, secrets: Collection[Secret]) -> dict[Secret, Copy]:
 
 
 def write_copies(host: Host, copies: Mapping[Secret, Copy]) -> None:
-    """Make the node's files equal to `copies`, durably. Raises HashellError."""
+    """Write or delete the given secret files on a node, and sync them to disk. Raises HashellError."""
     script, payload = [_WRITE], b""
     for secret, copy in copies.items():
         for name, data in ((secret.parameter, copy.data), (secret.parameter + SIGN_SUFFIX, copy.sign)):

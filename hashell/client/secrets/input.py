@@ -44,7 +44,7 @@ def read_value(path: str, label: str) -> str:
 
 
 def validate_value(value: str) -> None:
-    """Raise HashellError for a value that cannot be passed to an agent, or is only a stand-in."""
+    """Raise HashellError if a secret value is a placeholder, contains NUL or is not valid UTF-8."""
     if value in (PLACEHOLDER, HIDDEN):
         raise failed(f"{value} is only a placeholder for a secret", "enter the real value", reason="invalid-secret")
     if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in value):
@@ -64,7 +64,10 @@ def _read_bytes(path: str) -> bytes:
 
 
 def _prompt(label: str) -> str:
-    """Ask twice, because a mistyped fence password would show only when fencing is needed."""
+    """Prompt for a secret twice without echo and return it. Raises HashellError if the entries differ.
+
+    A mistyped fence password would otherwise go unnoticed until fencing is needed.
+    """
     try:
         value = getpass.getpass(f"{label}: ")
         if value and getpass.getpass("repeat it: ") != value:

@@ -23,7 +23,10 @@ def find_holders(cib: etree._Element, nodes: Nodes, secrets: Collection[Secret])
 
 
 class Inventory:
-    """Reads each secret on its holders, in parallel. A node that cannot be read is in `errors`, not in `copies`."""
+    """A snapshot of the secret files on the nodes that need them, read in parallel.
+
+    A node that cannot be read is listed in `errors` instead of `copies`.
+    """
 
     def __init__(self, cib: etree._Element, nodes: Nodes, holders: Mapping[Secret, Sequence[str]]) -> None:
         self.cib = cib
@@ -50,18 +53,19 @@ class Inventory:
         return cls(cib, nodes, find_holders(cib, nodes, secrets))
 
     def reached(self, secret: Secret) -> list[str]:
-        """Return the holders of a secret that answered."""
+        """Return the nodes that should have a secret and whose files could be read."""
         return [node for node in self.holders[secret] if node in self.copies]
 
     def values(self, secret: Secret) -> dict[str, str]:
-        """Return the intact values by node, without those of nodes that are known to have missed a change."""
+        """Return a secret's value on each node, omitting missing or damaged copies and those known to be stale."""
         found = {node: self.copies[node][secret].value for node in self.reached(secret)}
         return {node: v for node, v in found.items() if v is not None and find_ban(self.cib, secret, node) is None}
 
     def choose_value(self, secret: Secret, source: str = "") -> str:
-        """Return the value on which the nodes agree, or that of node `source`. Raises HashellError.
+        """Return a secret's value from the chosen source node or, by default, the value that all nodes agree on.
 
-        A majority proves nothing: the single node may be the one with the new password.
+        Raises HashellError if the copies differ or there is none. A majority is not enough, because the one differing
+        node may have the new password.
         """
         values = {value for node, value in self.values(secret).items() if source in ("", node)}
         if len(values) > 1:
@@ -82,7 +86,7 @@ class Inventory:
         )
 
     def states(self, secret: Secret) -> dict[str, str]:
-        """Return OK or the problem for each holder."""
+        """Map each node that should have a secret to the state of its copy: OK, or a description of the problem."""
         values = self.values(secret)
         return {node: self._state(secret, node, values) for node in self.holders[secret]}
 

@@ -21,7 +21,7 @@ _TIMEOUT = 30.0
 
 @dataclass(frozen=True)
 class Nodes:
-    """The cluster nodes without voters, and the remote and guest nodes."""
+    """The nodes that can store secrets: cluster members other than voters, remote nodes and guest nodes."""
 
     settings: NodeSettings
     members: Mapping[str, Host]

@@ -15,7 +15,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 
 
 class Update:
-    """Planned changes to the files of an inventory. The caller calls `roll_back` if `apply` raises."""
+    """A planned update of secret files on several nodes. The caller must call `roll_back` if `apply` raises."""
 
     def __init__(self, connection: Connection, inventory: Inventory, tell: Callable[[Diagnostic], object]) -> None:
         self._connection = connection
@@ -25,7 +25,7 @@ class Update:
         self.changes: dict[str, dict[Secret, Copy]] = {}
 
     def add(self, secret: Secret, value: str, nodes: Iterable[str]) -> None:
-        """Plan to write a value on those of the nodes that do not have it."""
+        """Schedule writing a secret's value to each of the given nodes that does not have it yet."""
         for node in nodes:
             if self._before.copies[node][secret].value != value:
                 self.changes.setdefault(node, {})[secret] = Copy.from_value(value)
@@ -50,7 +50,10 @@ class Update:
             self._tell(Warned(message=message, hint="repeat the command, with --skip-unreachable if the node is down"))
 
     def _may_be_committed(self) -> bool:
-        """Check whether the CIB relies on the new files, as it does when only the reply to the commit was lost."""
+        """Return whether a commit that reported failure may have succeeded, so that the new secret files must stay.
+
+        This happens when only the reply to the commit was lost.
+        """
         try:
             now = self._connection.run(self._connection.cluster().newest())
         except HashellError:

@@ -57,7 +57,10 @@ class Change:
         return are_elements_equal(self.before, self.after)
 
     def is_of(self, cib: Element) -> bool:
-        """Return whether this change can belong to a CIB's past. A recreated CIB has a lower version."""
+        """Return whether this recorded change could have been made to the given CIB, judging by version numbers.
+
+        A CIB that was recreated since the change has a lower version.
+        """
         return is_past(self.version, cib)
 
     def matters(self, cib: Element) -> bool:
@@ -71,7 +74,7 @@ class Change:
         return not are_elements_equal(without.find("configuration"), cib.find("configuration"))
 
     def words(self) -> str:
-        """Summarize the change, resources first: `web target-role=Stopped, new cache`."""
+        """Return a one-line summary of the change, resources first, such as `web target-role=Stopped, new cache`."""
         parts = sorted(_differences(self.before.find("configuration"), self.after.find("configuration")), key=_rank)
         sides = _resources(self.before), _resources(self.after)
         told = list(dict.fromkeys(text for part in parts for text in _describe_difference(*part, *sides))) or [
@@ -81,11 +84,11 @@ class Change:
         return ", ".join(told[:_NAMED]) + more
 
     def describe_reversal(self) -> str:
-        """Summarize the reversal of the change: `web target-role unset, cache deleted`."""
+        """Return a one-line summary of what rolling back this change would do, such as `cache deleted`."""
         return replace(self, before=self.after, after=self.before).words()
 
     def other_author(self, person: str) -> str:
-        """Return the author if known and different from `person`, else ""."""
+        """Return the author of this change, or "" if that is unknown or is the given user."""
         return self.who if self.who != person else ""
 
 

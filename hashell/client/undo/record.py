@@ -71,11 +71,17 @@ class Record:
         self._began: tuple[Change, Element, Element] | None = None
 
     def changes(self, current: Element | None = None) -> list[Change]:
-        """Return the changes, newest first. With `current`, omit those of an earlier cluster. Raises OSError."""
+        """Return the recorded configuration changes, newest first. Raises OSError.
+
+        If the current CIB is given, changes from before the cluster was recreated are omitted.
+        """
         return [change for change in self._read() if current is None or change.is_of(current)]
 
     def forget(self) -> None:
-        """Delete the record, because the cluster is replaced. Never fails: at worst, stale changes are offered."""
+        """Delete the rollback record when the cluster is recreated.
+
+        Errors are ignored: at worst, stale changes are offered for rollback.
+        """
         with contextlib.suppress(OSError):
             self.path.unlink(missing_ok=True)
 
@@ -114,7 +120,10 @@ class Record:
             self.problem = f"{self.path}: {error.strerror or error}"
 
     def rewrite(self, edit: Callable[[Change], Change | None]) -> None:
-        """Replace each change by the result of `edit`, or discard it for None. Raises OSError."""
+        """Rewrite the rollback record by passing each change through a function. Raises OSError.
+
+        A change is dropped if the function returns None.
+        """
         with self._locked():
             self._write([compact(change_to_xml(change)) for change in map(edit, self._read()) if change is not None])
 
@@ -147,7 +156,10 @@ class Record:
         return found
 
     def _texts(self) -> list[str]:
-        """Return the XML text of each change, unparsed because it may take megabytes. Each starts on a new line."""
+        """Split the rollback record into the XML text of each change.
+
+        The text is not parsed, because it may take megabytes. Each change starts on a new line.
+        """
         try:
             text = read_owned_file(self.path).decode(errors="replace")
         except FileNotFoundError:
@@ -201,7 +213,10 @@ def change_to_xml(change: Change) -> Element:
 
 
 def _should_keep(text: str, ident: str, cib: Element) -> bool:
-    """Return whether a serialized change belongs to this CIB and is not `ident`, parsing only its start tag."""
+    """Return whether a serialized change should stay in the rollback record, parsing only its start tag.
+
+    It is dropped if its id equals `ident`, or if it dates from before the CIB was recreated.
+    """
     try:
         head = parse(text[: text.index(">")].removesuffix("/") + "/>")
         return head.get("ident") != ident and is_past(_version_of(head), cib)

@@ -44,9 +44,10 @@ def check_address_free(address: str, nodes: Mapping[str, str]) -> None:
 
 
 def find_local_address(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
-    """Resolve an interface name or address to a local address; by default, the source address for `towards`.
+    """Return the local IP address that an interface name or address selects.
 
-    ipv6: use the IPv6 address of the interface or of the default route.
+    If none is given, return the source address of the route to the host in `towards`, or of the default route. ipv6:
+    use the IPv6 address of the interface or of the default route.
     """
     anywhere = "" if towards else "2001:db8::1" if ipv6 else "192.0.2.1"
     if word and (word[0].isdigit() or ":" in word):
@@ -113,7 +114,7 @@ def _ipv6_address(name: str) -> str:
 
 
 def address_in_same_subnet(own: str, host: Host) -> str:
-    """Return the address of `host` in the subnet of the local address `own`, or ""."""
+    """Return another host's IP address in the same subnet as a given local address, or ""."""
     command = "PATH=$PATH:/usr/sbin:/sbin ip -o addr show to {}"
     network = _ADDRESS.search(this_host(host.settings).run(command.format(own)).stdout.decode())
     if network is None:
@@ -131,7 +132,10 @@ def resolve_address(name: str) -> str:
 
 
 def is_reachable(address: str, own: str = "") -> bool:
-    """Return whether `address` accepts or refuses an ssh connection from the source address `own`."""
+    """Return whether an address answers on the ssh port, even if only to refuse the connection.
+
+    own: the source address to connect from.
+    """
     return _connect(address, _SSH, own) in (0, errno.ECONNREFUSED)
 
 

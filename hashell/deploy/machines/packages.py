@@ -62,7 +62,7 @@ def repository() -> Repository:
 
 
 def _matching_entries(text: str, place: str, *, stanzas: bool) -> str:
-    """Return only the entries of an apt sources file that refer to `place`."""
+    """Return the entries of an apt sources file that refer to the given repository location."""
     parts = re.split(r"\n\s*\n", text) if stanzas else text.splitlines()
     return "\n\n".join(part.strip() for part in parts if place in part) + "\n"
 

@@ -91,7 +91,10 @@ def _login_hint(name: str) -> str:
 
 
 def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
-    """Return whether ssh fails from this host to any of `others`, or from `contact` to this host."""
+    """Return whether ssh keys must be exchanged because passwordless login does not work yet.
+
+    Login is tested from this host to each other host, and from the contact host back to this one.
+    """
     if _run_through(contact, local_hostname(), "true").returncode:
         return True
     return any(_try_login(replace(host, user="")).returncode == _UNREACHED for host in others)
@@ -135,7 +138,10 @@ def exchange(tell: ProgressCallback, names: Sequence[str], through: Host, logins
 def _run_through(
     contact: Host, name: str, command: str, data: bytes | None = None
 ) -> subprocess.CompletedProcess[bytes]:
-    """Run a command on host `name` via `contact`. The exit code is 1 if it fails or the host is unreachable."""
+    """Run a command on a host through an intermediate ssh host.
+
+    The exit code is 1 if the command fails or the target host is unreachable.
+    """
     return contact.run(f"{shlex.join(['ssh', *_CONNECT, *_ACCEPT_NEW, '--', name, command])} || exit 1", data)
 
 

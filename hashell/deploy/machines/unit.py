@@ -199,7 +199,7 @@ def enable_at_boot(tell: ProgressCallback, host: Host) -> None:
 
 
 def enable_running(tell: ProgressCallback, host: Host) -> None:
-    """Enable a running node at boot. A failure is only a warning, so the node stays in its cluster."""
+    """Make an already running node start at boot. A failure only warns, so that its setup is not rolled back."""
     try:
         enable_at_boot(tell, replace(host, seconds=NODE_SECONDS))
     except HashellError as error:

@@ -1,4 +1,7 @@
-"""Standby and maintenance mode during a rolling operation, marked in the CIB so that only its own are cleared."""
+"""Setting and clearing standby and maintenance mode during a rolling upgrade or migration.
+
+These settings are marked in the CIB, so that those made by an administrator are never cleared.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,10 @@ def set_maintenance(cib: Cib, turn: RollingMarker) -> None:
 
 
 def _is_free(pair: etree._Element | None) -> bool:
-    """Return whether `pair` is unset, false, or set by a rolling operation, which any node may resume."""
+    """Return whether a rolling operation may overwrite a standby or maintenance setting.
+
+    It may if the setting is absent, false, or was made by a rolling operation, which any node may resume.
+    """
     return pair is None or is_marker_id(pair.get("id", "")) or not is_true(pair.get("value"))
 
 

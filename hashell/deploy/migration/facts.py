@@ -47,7 +47,7 @@ class Facts:
 
     @property
     def releases(self) -> list[tuple[str, str]]:
-        """The (program, version) pairs."""
+        """The versions of hashell, Pacemaker and Corosync on the host, as (program, version) pairs."""
         return [("hashell", self.hashell), ("Pacemaker", self.pacemaker), ("Corosync", self.corosync)]
 
 

@@ -61,7 +61,10 @@ def wait_healthy(tell: ProgressCallback, cluster: MonitoredCluster, services: Co
 
 
 def _remaining_problems(cluster: MonitoredCluster, services: Collection[str]) -> list[str]:
-    """Return the remaining problems, reconnecting if the connection was lost."""
+    """Wait for the cluster to settle, then describe its problems and any expected resources that are down.
+
+    A lost connection is reopened.
+    """
     try:
         cluster.settle()
         return [*cluster.troubles(), *(f"{name} is not running" for name in cluster.missing(services))]

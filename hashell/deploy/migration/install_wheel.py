@@ -34,7 +34,7 @@ _NOT_PACKAGED = 'case "$site" in /usr/lib*) exit 9;; esac\n'
 
 
 def wheel_digest(wheel: Path) -> str:
-    """Return the checksum of a wheel's Python files, comparable with `FILES` on a host. Raises HashellError."""
+    """Return a checksum of a wheel's Python files, for comparison with an installation. Raises HashellError."""
     try:
         with zipfile.ZipFile(wheel) as archive:
             names = sorted(name for name in archive.namelist() if name.startswith("hashell/") and name.endswith(".py"))

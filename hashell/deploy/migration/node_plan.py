@@ -25,10 +25,10 @@ class NodeOperation(Protocol):
     what: str  # description for the user
 
     def after(self, host: Host) -> Stack:
-        """Return the stack that runs the node after the change."""
+        """Return the cluster stack (hashell or Pacemaker) that the host runs after this operation."""
 
     def before(self, host: Host) -> Stack:
-        """Return the stack that runs the node after a rollback."""
+        """Return the cluster stack (hashell or Pacemaker) that the host runs if this operation is rolled back."""
 
     def is_done(self, host: Host) -> bool:
         """Return whether the node is running with the change applied. Raises HashellError."""
@@ -40,7 +40,7 @@ class NodeOperation(Protocol):
         """Stop, change and start the node. Must be safe to repeat. Raises HashellError."""
 
     def undo(self, host: Host) -> None:
-        """Roll back a complete or partial `do`. Raises HashellError."""
+        """Roll back this operation on a host, even if it was only partly applied. Raises HashellError."""
 
 
 def plan(cluster: MonitoredCluster, host: Host, work: NodeOperation, ordered: RollingJob) -> Plan:

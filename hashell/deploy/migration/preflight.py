@@ -52,7 +52,7 @@ def agent_files(cib: Cib, after: Stack) -> dict[str, list[str]]:
 
 
 def required_files(cib: Cib, after: Stack) -> list[tuple[str, ...]]:
-    """Return the files to look for on each host, each as its alternative paths."""
+    """Return the agent and schema files that hosts need after a migration, each as a tuple of possible paths."""
     query = CibQuery(cib.root)
     agents = {_agent_paths(query.agent(element), after) for element in query.primitives()}
     return [*sorted(filter(None, agents)), (schema_file(cib),)]
@@ -64,7 +64,10 @@ def schema_file(cib: Cib) -> str:
 
 
 def _agent_paths(agent: Agent, after: Stack) -> tuple[str, ...]:
-    """Return where the stack looks for an agent; nothing for one that is not a file or is part of the stack."""
+    """Return the paths at which the target cluster stack would look for an agent.
+
+    The result is empty for an agent that is built in or is not a file.
+    """
     if agent.is_fencing:
         if after is not HASHELL:
             return tuple(map(str, pacemaker_candidate_paths(agent.type)))
@@ -94,7 +97,10 @@ def check_hosts(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
 
 
 def check_boot_units(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
-    """Yield an error for each node whose running stack is not enabled at boot, since the enabled one is restarted."""
+    """Yield an error for each node whose running cluster stack is not enabled at boot.
+
+    The rolling operation restarts a node with whichever stack is enabled.
+    """
     for one in machines:
         stack = one.services.stack
         if stack is not None and one.services.starting is not stack:
@@ -118,7 +124,7 @@ def check_quorum(conf: str) -> Iterator[Diagnostic]:
 
 
 def check_configuration(cib: Cib) -> Iterator[Diagnostic]:
-    """Yield a warning if fencing is disabled, and an error for each standby that a restart would clear."""
+    """Yield a warning if fencing is disabled, and an error for each node whose standby ends at a restart."""
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
             message="fencing is disabled: if a node fails during the operation, its resources may never be released",
@@ -138,7 +144,7 @@ def check_configuration(cib: Cib) -> Iterator[Diagnostic]:
 
 
 def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
-    """Yield the problems that the hosts and the configuration would have under the stack `after`."""
+    """Yield the host and configuration problems that switching between Pacemaker and hashell would cause."""
     for one in machines:
         yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
@@ -162,7 +168,7 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
 
 
 def _check_action_parameters(query: CibQuery, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
-    """Warn of fence devices whose `action` parameter has another effect under the installed Pacemaker."""
+    """Warn about fence devices whose `action` parameter hashell and the installed Pacemaker treat differently."""
     obeys = {one.pacemaker.startswith(("1.", "2.")) for one in machines if one.pacemaker}
     for device in find_fence_primitives(query):
         params = query.parameters(device)
@@ -200,7 +206,7 @@ def _check_host_software(one: Facts, after: Stack) -> Iterator[Diagnostic]:
 
 
 def _check_corosync_conf(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
-    """Yield the problems that corosync.conf would cause under the stack `after`."""
+    """Yield the incompatibilities between corosync.conf and the cluster stack being migrated to."""
     text = CorosyncText(conf)
     if after is HASHELL:
         try:

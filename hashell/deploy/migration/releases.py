@@ -19,7 +19,10 @@ _RELEASE = re.compile(r"\d+(?:\.\d+)+")
 
 @dataclass(frozen=True)
 class Release:
-    """A host's installed hashell version ("" if none); `behind` if its node was started before the installation."""
+    """The hashell version installed on a host, or "" if there is none.
+
+    behind: the node was started before that version was installed.
+    """
 
     name: str
     installed: str

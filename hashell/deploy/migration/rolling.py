@@ -64,7 +64,7 @@ def _finish(
 
 
 def is_interrupted(cluster: MonitoredCluster, ordered: RollingJob) -> bool:
-    """Return whether a node change is unfinished. It may still be in progress from another host."""
+    """Return whether a rolling operation has left a node half changed. Another host may still be working on it."""
     return bool(ordered.turn or cluster.ask(_nodes_marked_standby))
 
 
@@ -77,9 +77,9 @@ def change_remaining_nodes(
     *,
     alone: bool = False,
 ) -> None:
-    """Apply `work` to each requested node that still needs it. Raises HashellError.
+    """Apply a rolling operation to each requested node that still needs it, one at a time.
 
-    hosts: all hosts of the cluster; alone: as for `finish_interrupted`.
+    hosts: all hosts of the cluster. alone: the caller already holds the node list lock. Raises HashellError.
     """
     with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         with _maintenance(tell, cluster, ordered):
@@ -128,7 +128,7 @@ def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
 def _pending_hosts(
     cluster: MonitoredCluster, hosts: Sequence[Host], ordered: RollingJob, work: NodeOperation
 ) -> Iterator[Host]:
-    """Yield the hosts that still need the change, in `rank` order."""
+    """Yield the hosts that a rolling operation has yet to change, those with the fewest resources first."""
     left = [host for host in hosts if host.name in ordered.nodes and not work.is_done(host)]
     while left:
         host = min(left, key=partial(rank, cluster))
@@ -138,7 +138,10 @@ def _pending_hosts(
 
 @contextmanager
 def _maintenance(tell: ProgressCallback, cluster: MonitoredCluster, ordered: RollingJob) -> Iterator[None]:
-    """Keep the cluster in maintenance mode during the block if requested, or clear it after an interrupted run."""
+    """Keep the cluster in maintenance mode during a rolling operation, if the user requested that.
+
+    Otherwise, clear any maintenance mode that an interrupted run left behind.
+    """
 
     def change(edit: Callable[[Cib], object]) -> None:
         cluster.settle()

@@ -22,14 +22,20 @@ _BOOT = "/proc/sys/kernel/random/boot_id"
 
 
 class RunCommand:
-    """A node operation that runs a shell command. Each host records the boot ID under which it succeeded."""
+    """The per-node step of a rolling system upgrade: run a shell command and optionally reboot.
+
+    Each host records its boot ID when the command succeeds, so that a resumed run knows whether it has rebooted since.
+    """
 
     def __init__(self, command: str, ident: str, *, reboot: bool) -> None:
         self.what = f"`{command}` is run" + (", the host reboots" if reboot else "")
         self._command, self._ident, self._reboot = command, ident, reboot
 
     def after(self, host: Host) -> Stack:
-        """Return the stack that is enabled at boot. `survey.of_boot` ensured that it is the one that was running."""
+        """Return the cluster stack to start after the command: the one that is enabled at boot.
+
+        `preflight.check_boot_units` has verified that it is the one that was running.
+        """
         return stacks.query_units(host).starting or HASHELL
 
     before = after

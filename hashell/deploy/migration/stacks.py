@@ -62,7 +62,7 @@ class Services:
         return self.states.get(unit, "") not in _STOPPED_STATES
 
     def runs_exclusively(self, stack: Stack) -> bool:
-        """Return whether `stack` is active and enabled, and no unit of the other stack is either."""
+        """Return whether the given cluster stack is running and enabled at boot, while the other one is neither."""
         others = (QDEVICE, *PACEMAKER.units) if stack is HASHELL else HASHELL.units
         return all(self._is_active(unit) for unit in stack.units) and not any(
             self._is_active(unit) or unit in self.at_boot for unit in others
@@ -162,7 +162,7 @@ _FIRST = 101
 
 
 def _run_parts(host: Host, parts: Sequence[_Part]) -> None:
-    """Run `parts` as one command that stops at the first failure. Raises HashellError."""
+    """Run shell script fragments on a host as one command, stopping at the first failure. Raises HashellError."""
     script = "; ".join(f"( {part.script} ) || exit {code}" for code, part in enumerate(parts, _FIRST))
     result = run_serialized(host, script)
     if result.returncode:

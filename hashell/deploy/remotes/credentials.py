@@ -29,7 +29,10 @@ class Credentials:
     new: bool = False  # the key was just generated
 
     def settings(self, machine: RemoteHost) -> Settings:
-        """Return a remote node's settings adapted to these credentials. It keeps its own certificates, if any."""
+        """Return a remote node's PCMK_* settings, updated to use the cluster's key or certificates.
+
+        If the cluster uses certificates and the node has its own, it keeps them.
+        """
         if self.certificates and machine.settings.certificates:
             return machine.settings
         return machine.settings.with_values({name: self.certificates.get(name, "") for name in CERTIFICATES})
@@ -72,7 +75,7 @@ def install_files(host: Host, files: Mapping[Path, bytes]) -> None:
 
 
 def restore_files(host: Host, before: Mapping[Path, bytes | None]) -> None:
-    """Restore the files in `before`, deleting those that did not exist. Raises HashellError."""
+    """Restore a host's credential files from saved contents, deleting newly created ones. Raises HashellError."""
     install_files(host, {path: data for path, data in before.items() if data is not None})
     gone = [shlex.quote(str(path)) for path, data in before.items() if data is None]
     if gone:

@@ -150,7 +150,7 @@ def stop(host: Host, machine: RemoteHost) -> None:
 
 
 def restore_service(host: Host, machine: RemoteHost) -> None:
-    """Restore the service to the state recorded in `machine`. Raises HashellError."""
+    """Restore the remote daemon's service to its earlier running and enabled state. Raises HashellError."""
     if machine.running:
         start(host, machine)
     else:

@@ -43,7 +43,10 @@ def find(running: LocalCluster, name: str) -> RemoteNode:
 
 
 def host_of(node: RemoteNode) -> Host:
-    """Return the host of a remote node, by node name if that resolves to it, since ssh may know only the name."""
+    """Return the ssh host for a remote node.
+
+    The node name is preferred if it resolves to the node's address, because ssh may know the host only by name.
+    """
     return parse_ssh_host(node.name if resolve_address(node.name) == resolve_address(node.address) else node.address)
 
 
@@ -80,7 +83,10 @@ def check_absent(running: LocalCluster, node: RemoteNode, services: Sequence[str
 def plan(
     running: LocalCluster, node: RemoteNode, host: Host, found: RemoteHost | None, services: Sequence[str] = ()
 ) -> Plan:
-    """Return the plan that removes a remote node running `services`. `found` is None if its host is unreachable."""
+    """Return the plan that moves resources off a remote node and removes it from the cluster.
+
+    found: the result of inspecting its host, or None if the host is unreachable.
+    """
     name = node.name
     named = f": {' '.join(services)}" if services else ""
     stop = Step(

@@ -85,6 +85,6 @@ def distribute(hosts: Sequence[Host], bundle: bytes) -> None:
 
 
 def copy_bundle(contact: Host, own: Host) -> None:
-    """Copy the certificate bundle, if any, from `contact` to the joining host. Raises HashellError."""
+    """Copy the quorum device certificates, if any, from a member to the joining host. Raises HashellError."""
     if contact.run(f"test -e {shlex.quote(str(BUNDLE_PATH))}").returncode == 0:
         own.write(BUNDLE_PATH, contact.read(BUNDLE_PATH), 0o600)

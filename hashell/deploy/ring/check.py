@@ -58,7 +58,7 @@ def validate_conf(text: str, where: str = "the new corosync.conf", *, bundled: b
 
 
 def conf_warnings(text: str, before: str = "") -> list[Diagnostic]:
-    """Return warnings for unknown keys, short timeouts and duplicate addresses that were not in `before`."""
+    """Return warnings for unknown keys, short timeouts and duplicate addresses that a corosync.conf edit adds."""
 
     def unread(conf: str) -> dict[str, UnknownKey]:
         return {w.key: w for w in parse_conf(conf, "corosync.conf").warnings if isinstance(w, UnknownKey)}

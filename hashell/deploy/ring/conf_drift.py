@@ -32,7 +32,7 @@ def detect_conf_drift(hosts: Sequence[Host]) -> Warned | None:
 
 
 def _shared(text: CorosyncText) -> list[tuple[str, list[tuple[str, str]]]]:
-    """Return the sections and values that must match, sorted for comparison."""
+    """Return the corosync.conf settings that must be equal on all nodes, sorted for comparison."""
     return sorted(
         (section.path, sorted((key, value) for key, (value, _) in section.keys.items() if key != _OWN))
         for section in text.sections()

@@ -96,9 +96,10 @@ def plan_change(
     *,
     everywhere: bool = False,
 ) -> Plan:
-    """Return the plan that edits the local corosync.conf with `work`. Raises HashellError if the result is invalid.
+    """Return the plan that applies an edit to corosync.conf. Raises HashellError if the result is invalid.
 
-    everywhere: write it to all hosts, after which `endings` apply it. Embedded nodes always all get it.
+    Only the local file is written, unless `everywhere` is set or the cluster is embedded. endings: final steps that
+    activate the change.
     """
     for host in hosts if everywhere else []:
         host.run("true")
@@ -155,9 +156,9 @@ def _reload(running: LocalCluster) -> Step:
 
 
 def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
-    """Raise HashellError if the corosync.conf from node `origin` is stale compared with those on `targets`.
+    """Raise HashellError if a corosync.conf about to be copied to other hosts has an outdated node list.
 
-    leaving: nodes that it omits deliberately.
+    origin: the node that the file comes from. leaving: nodes that it omits deliberately.
     """
     names = CorosyncText(text).names()
     others = [host for host in targets if host.name != origin and not host.settings.embedded]
@@ -188,14 +189,17 @@ def check_one_cluster(hosts: Sequence[Host]) -> None:
 
 
 def plan_copy(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
-    """Return the plan that copies corosync.conf from `own` to all `targets` or none. Raises HashellError."""
+    """Return the plan that copies corosync.conf to the target hosts, all or nothing. Raises HashellError."""
     return Plan(targets if len(targets) > 1 else [], [write_step(text, own, targets, force=force)])
 
 
 def write_step(
     text: str, own: Host, targets: Sequence[Host], leaving: Collection[str] = (), *, force: bool = False
 ) -> Step:
-    """Return the step that writes corosync.conf to `targets`. Raises HashellError if it is stale, unless forced."""
+    """Return the plan step that writes corosync.conf to the target hosts.
+
+    Raises HashellError if the file's node list is outdated, unless `force` is set.
+    """
     if not force:
         check_current(text, own.name, targets, leaving)
 
@@ -210,7 +214,7 @@ def write_step(
 
 
 def text_for(text: str, origin: Host, host: Host) -> str:
-    """Adapt the corosync.conf of `origin` for `host`. Embedded nodes differ in their log directory."""
+    """Adapt one node's corosync.conf for use on another. Only the log directory of embedded nodes differs."""
     if host.settings.embedded:
         return text.replace(str(origin.settings.log_dir), str(host.settings.log_dir))
     return text

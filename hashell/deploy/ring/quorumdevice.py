@@ -42,7 +42,7 @@ def add(
 
 
 def strip_login(net: Mapping[str, str]) -> dict[str, str]:
-    """Return the device's settings for corosync.conf, which takes the server without the user of USER@HOST."""
+    """Return the quorum device settings with any `USER@` removed from the host, as corosync.conf requires."""
     return {**net, "host": parse_ssh_host(net["host"]).name}
 
 
@@ -64,9 +64,9 @@ def _require_real_hosts(hosts: Sequence[Host]) -> Sequence[Host]:
 
 
 def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Mapping[str, str] | None = None) -> Plan:
-    """Return the plan that edits corosync.conf with `work` on all nodes. Raises HashellError.
+    """Return the plan that adds or removes the quorum device in every node's corosync.conf.
 
-    net: the settings of a new device.
+    work: the function that edits the file. net: the settings of a new device. Raises HashellError.
     """
     text = CorosyncEditor(local_or_first(hosts).conf())
     work(text)

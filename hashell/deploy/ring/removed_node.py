@@ -17,7 +17,10 @@ _TIMEOUT_SECONDS = 3.0
 
 
 def detect_removal(hosts: Sequence[Host]) -> Warned | None:
-    """Return a warning if the other nodes no longer list this one; None if one does or none responds."""
+    """Return a warning if the other nodes' corosync.conf files show that this node was removed.
+
+    Return None if any of them still lists this node, or if no other node responds.
+    """
     own = next((host for host in hosts if host.local), None)
     if own is None or own.settings.embedded or os.geteuid():
         return None

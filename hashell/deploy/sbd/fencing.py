@@ -41,7 +41,7 @@ def devices_without_target_role(running: LocalCluster) -> list[str]:
 
 
 def hold(running: LocalCluster, names: Sequence[str]) -> None:
-    """Stop the fence devices `names`, so that they cannot report a node as fenced until `release`."""
+    """Stop the named fence devices temporarily, so that they cannot report a node as fenced."""
 
     def work(cib: Cib) -> None:
         for name in names:

@@ -180,7 +180,7 @@ def dump(host: Host, path: str) -> str:
 
 
 def save(host: Host, path: str) -> bytes:
-    """Read the part of a disk that `create` overwrites."""
+    """Return a backup of the start of a disk, which initializing the disk for SBD overwrites."""
     return host.run(f"dd if={shell_quote(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
 
 
@@ -234,9 +234,9 @@ def read_config(host: Host) -> Files:
 
 
 def install(host: Host, settings: str, delay: int) -> None:
-    """Write sbd's settings on `host` and make its node depend on sbd. Raises HashellError.
+    """Write sbd's settings on a host and make its cluster service depend on sbd.service.
 
-    delay: the SBD_DELAY_START in seconds that the unit's start timeout must allow for.
+    delay: the SBD_DELAY_START in seconds that the unit's start timeout must allow for. Raises HashellError.
     """
     host.write(locate_settings(host), encode_text(settings))
     host.write(WITH_SBD, _NODE_TEXT.encode())

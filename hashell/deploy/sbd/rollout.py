@@ -25,7 +25,10 @@ from hashell.stack.watchdog.variables import Variables
 
 
 def plan(running: LocalCluster, hosts: Sequence[Host], setup: Setup, *, crashdump: bool | None = None) -> Plan:
-    """Return the plan that applies `setup`. `crashdump` enables or disables crash dumps; None leaves them."""
+    """Return the plan that applies an SBD configuration to a running cluster.
+
+    `crashdump` enables or disables crash dumps; None leaves them unchanged.
+    """
     endings = [Step("", lambda _: fencing.set_crashdump(running, wanted=bool(crashdump)))]
     return Plan([], [step(running, hosts, setup)], endings=[] if crashdump is None else endings)
 
@@ -55,7 +58,7 @@ def _uninstall(hosts: Sequence[Host]) -> None:
 
 
 def step(running: LocalCluster, hosts: Sequence[Host], setup: Setup) -> Step:
-    """Return the step that applies `setup` and rolls itself back on failure."""
+    """Return the plan step that applies an SBD configuration to all nodes, with rollback on failure."""
     return Step(f"fence through {', '.join(setup.devices)}", lambda tell: _apply_setup(tell, running, hosts, setup))
 
 
@@ -112,7 +115,10 @@ def _restart_sbd(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
 
 
 def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None:
-    """Raise HashellError unless `host` sees the UUID that `writer` wrote to each disk."""
+    """Verify that the SBD disks are shared: a host must read the UUIDs that another host wrote to them.
+
+    Raises HashellError otherwise.
+    """
     for path, uuid in written.items():
         header = host_operations.inspect_disk(host, path).header
         if header is None or header.uuid != uuid:
@@ -133,7 +139,7 @@ def _roll_back(
     before: Mapping[str, host_operations.Files],
     saved: Mapping[str, bytes],
 ) -> list[str]:
-    """Restore the disks and hosts, and return the names of the hosts where that failed."""
+    """Restore the previous SBD disk headers and settings, and return the names of hosts where that failed."""
     broken: dict[str, None] = {}
 
     def on_each(work: Callable[[Host], object]) -> None:

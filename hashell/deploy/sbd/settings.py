@@ -31,7 +31,11 @@ class Timeouts:
     msgwait: int = 30
 
     def changed(self, values: Mapping[str, int]) -> Timeouts:
-        """Return a copy with `values` applied. If only one of watchdog and msgwait is given, the other is derived."""
+        """Return a copy with some SBD timeouts replaced.
+
+        If only one of watchdog and msgwait is given, the other is derived so that msgwait is twice the watchdog
+        timeout.
+        """
         derived = dict(values)
         if "watchdog" in values:
             derived.setdefault("msgwait", 2 * values["watchdog"])
@@ -79,7 +83,10 @@ def read_dump(text: str) -> Header | None:
 
 
 def stonith_timeout(timeouts: Timeouts, ring: int) -> int:
-    """Return the required stonith-timeout in seconds (docs/reference/sbd.md 2); `ring` is token plus consensus."""
+    """Return the stonith-timeout, in seconds, that SBD fencing requires (docs/reference/sbd.md 2).
+
+    `ring` is the sum of Corosync's token and consensus timeouts.
+    """
     return max(_LEAST_STONITH_TIMEOUT, compute_sbd_agent_timeout(timeouts.msgwait)) + ring
 
 

@@ -44,9 +44,9 @@ def new_setup(
     *,
     quorum_device: bool = False,
 ) -> Setup:
-    """Return a new setup for `devices`; `watchdog` is a device or a driver name. Raises HashellError.
+    """Build a new SBD configuration for the given disks and watchdog (a device path or driver name).
 
-    A disk that other nodes already use for SBD keeps its header and timeouts.
+    A disk that other nodes already use for SBD keeps its header and timeouts. Raises HashellError.
     """
     host_operations.check_programs(hosts)
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
@@ -67,7 +67,10 @@ def new_setup(
 def new_setup_for_running_cluster(
     tell: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, force: bool = False
 ) -> Setup:
-    """Return a new setup for a running cluster. Raises HashellError if it uses other disks, unless forced."""
+    """Build a new SBD configuration for a running cluster.
+
+    Raises HashellError if the cluster already uses other disks, unless the change is forced.
+    """
     old = Variables(read_active_settings(hosts[0])).devices
     if old and set(old) != set(devices) and not force:
         raise failed(
@@ -79,7 +82,10 @@ def new_setup_for_running_cluster(
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
-    """Return `setup` with `watchdog`, by default the configured one. Raises HashellError if a host lacks it."""
+    """Return a copy of the SBD configuration that uses the given watchdog device or driver.
+
+    The default is the configured device. Raises HashellError if a host lacks the watchdog.
+    """
     variables = Variables(setup.settings)
     driver = "" if watchdog.startswith("/") else watchdog
     device = watchdog if watchdog.startswith("/") else variables.get("SBD_WATCHDOG_DEV", host_operations.WATCHDOG)
@@ -89,7 +95,7 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
 
 
 def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:
-    """Inspect `devices` and return `setup` with the applicable timeouts and the disks to initialize.
+    """Inspect the disks, and return the SBD configuration with their timeouts and the disks to initialize.
 
     Raises HashellError for an unusable disk.
     """
@@ -205,7 +211,10 @@ def require_settings(hosts: Sequence[Host]) -> Variables:
 
 
 def current_setup(hosts: Sequence[Host]) -> Setup:
-    """Return the current setup, with the timeouts of the first readable disk on `hosts[0]`. Raises HashellError."""
+    """Read the current SBD configuration from the first host. Raises HashellError.
+
+    The timeouts come from the first readable disk.
+    """
     settings = require_settings(hosts)
     for path in settings.devices:
         try:
@@ -324,7 +333,10 @@ def _with_values(setup: Setup, **values: str) -> Setup:
 
 
 def with_crashdump(hosts: Sequence[Host], setup: Setup, seconds: int) -> Setup:
-    """Return `setup` with a crash dump of at most `seconds` on fencing. Raises HashellError without kdump."""
+    """Return a copy of the SBD configuration in which a fenced node writes a kernel crash dump.
+
+    `seconds` is the time allowed for the dump. Raises HashellError without kdump.
+    """
     for host in hosts:
         if host.run("systemctl is-active -q kdump-tools || systemctl is-active -q kdump").returncode:
             raise failed(

@@ -61,9 +61,9 @@ class ClusterSecrets:
         return Inventory.take(cib, Nodes.find(cib, self._settings), secrets)
 
     def store(self, parameter: Parameter, value: str, seen: Element) -> Inventory:
-        """Store a value on the nodes and put the placeholder into the CIB. Return the files as they were before.
+        """Write a secret to files on the nodes, and set the parameter to the `lrm://` placeholder in the CIB.
 
-        seen: the CIB on which the caller based the request.
+        Returns the previous state of the files. seen: the CIB on which the caller based the request.
         """
         with self.lock():
             cib = self._read_cib()
@@ -133,9 +133,9 @@ class ClusterSecrets:
                 self._delete_files(inventory)
 
     def sync(self, parameter: Parameter | None = None, source: str = "") -> None:
-        """Copy one secret or all to the nodes that lack the current value, and lift their bans.
+        """Copy one or all secrets to the nodes that lack the current value, and allow the resources there again.
 
-        Whatever can be repaired is repaired, before an error is raised for the rest.
+        Everything that can be repaired is repaired before an error is raised for the rest.
         """
         with self.lock():
             cib = self._read_cib()
@@ -181,7 +181,10 @@ class ClusterSecrets:
             note(self._tell, "no secret had to be copied")
 
     def lock(self) -> AbstractContextManager[None]:
-        """Exclude other changes of secrets, and joins: a joining node would miss a concurrent change."""
+        """Return a cluster-wide lock that blocks other changes of secrets, and the addition of nodes.
+
+        A joining node would miss a concurrent change.
+        """
         if self._settings.embedded:
             path = self._settings.state_dir.parent.parent / "secrets.lock"
             return lock_node_list(self._tell, all_hosts(self._connection.environ()), str(path))
@@ -193,7 +196,10 @@ class ClusterSecrets:
         return self._connection.run(self._connection.cluster().newest())
 
     def _change_cib(self, edit: Callable[[Cib], None]) -> None:
-        """Change the CIB without a rollback record, which would hold the value and could not restore the files."""
+        """Edit the CIB without saving an undo record, and warn about new bans of nodes that lack a secret.
+
+        An undo record would expose the secret and could not restore its files.
+        """
         with self._connection.cluster().without_record():
             before, after = self._connection.change(edit)
         former = {ban.get("id") for ban in secret_references.list_bans(before)}
@@ -229,7 +235,11 @@ class ClusterSecrets:
             )
 
     def _require_quorum(self, cib: Element) -> None:
-        """Refuse to rely on the bans in a CIB that the majority may have superseded, or may yet overwrite."""
+        """Raise HashellError if this partition has no quorum, unless the command is forced.
+
+        The CIB records which nodes lack a secret, and the majority may have superseded this copy or may yet overwrite
+        it.
+        """
         if not is_true(cib.get("have-quorum")) and not self._force:
             raise failed(
                 "this partition has no quorum, so its CIB may be out of date; nothing was changed",
@@ -238,7 +248,10 @@ class ClusterSecrets:
             )
 
     def _delete_files(self, inventory: Inventory) -> None:
-        """Delete the copies that the CIB no longer refers to. A file that stays is unused, hence only a warning."""
+        """Delete the nodes' files for secrets that the CIB no longer uses.
+
+        A failure is only a warning, because a leftover file is never read.
+        """
         required = secret_references.required_secrets(self._read_cib())
         unused = [secret for secret in inventory.holders if secret not in required]
         errors = dict(inventory.errors)
@@ -265,7 +278,7 @@ def refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) ->
 
 
 def choose_shared_value(inventory: Inventory) -> str:
-    """Return the single value of all secrets in the inventory. Raises HashellError."""
+    """Return the value that all inspected secrets share. Raises HashellError if they differ."""
     values = {inventory.choose_value(secret) for secret in inventory.holders}
     if len(values) > 1:
         raise failed(

@@ -1,4 +1,8 @@
-"""A parameter as the user names it, on a primitive, group, clone or template, and the secrets that it stands for."""
+"""Lookup and editing of the resource parameter that a `resource secret` command names.
+
+The parameter may be set on a primitive, group, clone or template, so it can correspond to the secrets of several
+primitives.
+"""
 
 from __future__ import annotations
 
@@ -27,26 +31,32 @@ class Parameter:
 
     @property
     def secret(self) -> Secret:
-        """The secret with the same names. Only that of a primitive is ever read by an agent."""
+        """The identifier of the secret with this resource id and parameter name.
+
+        Agents read only the secrets of primitives.
+        """
         return Secret(self.owner, self.name)
 
     def require_owner(self, cib: Cib) -> Element:
-        """Return the resource or template. Raises HashellError."""
+        """Return the resource or template that this parameter belongs to. Raises HashellError if it is missing."""
         owner = find_owner(cib.root, self.owner)
         return cib.resource(self.owner) if owner is None else owner
 
     def find_pairs(self, cib: Element) -> list[Element]:
-        """Return the nvpairs that are written on the owner itself."""
+        """Return the nvpairs that set this parameter directly on its resource, excluding inherited ones."""
         owner = find_owner(cib, self.owner)
         pairs = () if owner is None else owner.iterfind(f"{_TAG}/nvpair[@value]")
         return [pair for pair in pairs if pair.get("name") == self.name]
 
     def plain_values(self, cib: Element) -> set[str]:
-        """Return the owner's own values that are not secret."""
+        """Return the plain-text values that are set for this parameter directly on its resource."""
         return {pair.get("value", "") for pair in self.find_pairs(cib)} - {PLACEHOLDER}
 
     def find_secrets(self, cib: Element) -> list[Secret]:
-        """Return the secrets that the owner's nvpairs supply or, without such nvpairs, those of its primitives."""
+        """Return the secret of each primitive that takes its value from this parameter.
+
+        If the named resource does not set the parameter itself, return its primitives' secrets of the same name.
+        """
         required = required_secrets(cib)
         if own := {pair.get("id") for pair in self.find_pairs(cib)}:
             return [secret for secret, pair in required.items() if pair in own]
@@ -54,11 +64,14 @@ class Parameter:
         return [secret for secret in required if secret.base in inside]
 
     def is_secret(self, cib: Element) -> bool:
-        """Check whether the CIB has the placeholder for this parameter."""
+        """Return whether this parameter is stored as a secret, which the CIB marks with `lrm://`."""
         return bool(self.find_secrets(cib)) or any(pair.get("value") == PLACEHOLDER for pair in self.find_pairs(cib))
 
     def require_own(self, cib: Element, verb: str) -> None:
-        """Raise HashellError unless the value is written on the owner, naming the object that has it instead."""
+        """Raise HashellError unless the parameter is set directly on the named resource.
+
+        If another object supplies the value, the error names that object.
+        """
         if self.find_pairs(cib):
             return
         query = CibQuery(cib)
@@ -71,14 +84,17 @@ class Parameter:
         raise failed(f"{self} is not set", self.secret.command("set"), reason="value-not-set")
 
     def require_plain_value(self, cib: Element) -> str:
-        """Return the value that is to be stashed. Raises HashellError."""
+        """Return the parameter's plain-text value, so that it can be moved from the CIB into a secret.
+
+        Raises HashellError if it is unset, inherited or already a secret.
+        """
         self.require_own(cib, "stash")
         if self.is_secret(cib):
             raise failed(f"{self} is a secret already", self.secret.command("set"), reason="already-a-secret")
         return min(self.plain_values(cib))  # `assign` refuses several
 
     def assign(self, cib: Cib, value: str) -> None:
-        """Set the value on the owner. Raises HashellError."""
+        """Set this parameter on its resource or template. Raises HashellError."""
         owner, pairs = self.require_owner(cib), self.find_pairs(cib.root)
         if replace_invalid_xml(value) != value:
             raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret", reason="invalid-secret")
@@ -97,7 +113,7 @@ class Parameter:
             values.set_pair(cib, owner, f"{self.owner}-{_TAG}", self.name, value, tag=_TAG, own_set=True)
 
     def delete(self, cib: Cib) -> None:
-        """Remove the parameter from the owner. Raises HashellError."""
+        """Remove this parameter from its resource or template. Raises HashellError."""
         values.delete_pair(self.require_owner(cib), _TAG, self.name, keep=True)
 
     def _primitives(self, cib: Element) -> list[Element]:

@@ -130,9 +130,9 @@ def _cloned_server_warning(server: Element, name: str, address: str, parameter: 
 
 
 def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> CheckWarning:
-    """Return the warning for a server that listens on the virtual IP `name` but is colocated with `near`.
+    """Return the warning for a server that listens on one virtual IP but is colocated with another.
 
-    pair: the name=value setting that corrects it.
+    name: the virtual IP it listens on. near: the colocated one. pair: the name=value setting that corrects it.
     """
     message = f"listens on the address of {name}, but is colocated with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")

@@ -103,7 +103,7 @@ def _drop_duplicates(statements: Sequence[Statement]) -> list[Statement]:
 
 
 def _apply(config: Configuration, statements: list[Statement], found: list[Diagnostic]) -> list[Statement]:
-    """Apply as many statements as possible and return them. Errors of the others are added to `found`."""
+    """Apply the valid statements to the configuration and return them; append errors to the `found` list."""
     known = {*config.by_name(), *(s.id for s in statements)}
     left = [s for s in statements if s.element.tag not in CONSTRAINTS or known.issuperset(_names(s.element))]
     while left:
@@ -130,7 +130,10 @@ def _covers(statement: Statement, place: object) -> bool:
 
 
 def _unknown_names(statements: list[Statement], before: Cib, *, alone: bool) -> list[Diagnostic]:
-    """Return diagnostics for undefined members and constraint targets, and drop those members from `statements`."""
+    """Return diagnostics for references to undefined resources and nodes.
+
+    Undefined members of groups, clones and bundles are also removed from the statements.
+    """
     known = {s.id for s in statements if s.id and not s.is_node} | {object_id(e) for e in before.objects()}
     nodes = [s.id for s in statements if s.is_node] + before.node_names()
     found: list[Diagnostic] = []
@@ -186,7 +189,10 @@ def _report_unknown_name(
 
 
 def _word_of(statement: Statement, text: str) -> Word | None:
-    """Return the word of the statement that is `text` or has it as its name, value or list item, or None."""
+    """Find the word of a statement that a diagnostic about `text` should point at, or return None.
+
+    The text may be the whole word, or its name, value or a list item.
+    """
     for test in (
         lambda w: w == text,
         lambda w: re.split(r"[=:]", w, maxsplit=1)[0] == text,
@@ -206,7 +212,7 @@ def _word_of(statement: Statement, text: str) -> Word | None:
 def _add_location(
     finding: Diagnostic, places: dict[tuple[bool, str], Statement], config: Configuration
 ) -> Diagnostic | None:
-    """Add a source location to a diagnostic. Return None if it does not apply to a single file."""
+    """Attach a file position to a diagnostic, or return None if it only makes sense for a whole cluster."""
     if not isinstance(finding, CheckError):
         return _locate_id_error(finding, places.values())
     if not finding.owner:

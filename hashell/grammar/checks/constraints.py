@@ -18,7 +18,10 @@ _NEVER = ("-INFINITY", "-1000000")
 
 
 def check_contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about colocations that contradict other colocations or a group, if one of the elements is involved."""
+    """Warn about colocations that contradict other colocations or a group.
+
+    Only conflicts that involve a checked object are reported.
+    """
     checked = {element.get("id") for element in elements}
     rules = [rule for rule in cib.section("constraints") if isinstance(rule.tag, str)]
     for rule, others in _find_colocation_conflicts(cib, rules):

@@ -25,7 +25,10 @@ _SYSFS_INTERFACES = "/sys/class/net"
 def check_interfaces_exist(
     config: Configuration, elements: Iterable[etree._Element], has: Callable[[str, bool], bool | None]
 ) -> Iterator[NoNetwork]:
-    """Warn about virtual IPs on an interface that no node has and no resource creates. has: see `check_files_exist`."""
+    """Warn about virtual IPs on a network interface that no node has and no resource creates.
+
+    has(path, executable): returns whether any node has such a file, or None if unknown.
+    """
     if may_have_unknown_interfaces(config):
         return
     for element in elements:

@@ -1,7 +1,7 @@
-"""Check for values that Pacemaker 2.1.5 corrupts, in clusters that such a node is in or may rejoin.
+"""Check for values that Pacemaker 2.1.5 corrupts, for clusters that may include a node of that release.
 
-That release does not escape `&`, `<` and `"` after a non-ASCII character, which produces unparsable XML, and it alters
-tabs and line breaks. Its CIB then falls out of sync.
+That release does not escape ampersands, `<` and double quotes after a non-ASCII character, which produces unparsable
+XML, and it alters tabs and line breaks. Its CIB then falls out of sync.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ _MAX_CYCLES = 20
 
 
 class _Event(NamedTuple):
-    """The beginning or end of a resource's action, or the boundary between two stages of a constraint."""
+    """A vertex of the ordering graph: an action's start or end, or the point between a constraint's steps."""
 
     owner: str
     action: str
@@ -35,7 +35,7 @@ class _Event(NamedTuple):
 
 
 class _Stage(NamedTuple):
-    """Resources whose action may run in parallel, after the previous stage of a constraint."""
+    """One step of an order constraint: resources that may perform the same action in parallel."""
 
     resources: list[str]
     action: str
@@ -77,7 +77,7 @@ def list_order_cycles(cib: Cib) -> list[OrderCycle]:
 
 
 def _find_repeated(stages: list[_Stage]) -> str:
-    """Return a resource that has the same action in two stages, or ""."""
+    """Return a resource that an order constraint orders after itself for the same action, or ""."""
     first: dict[tuple[str, str], int] = {}
     for index, stage in enumerate(stages):
         for name in stage.resources:
@@ -87,7 +87,7 @@ def _find_repeated(stages: list[_Stage]) -> str:
 
 
 class _OrderGraph:
-    """The events of ordered resources, each with the events that it waits for."""
+    """A dependency graph of resource actions, used to detect cycles in order constraints."""
 
     def __init__(self, cib: Cib) -> None:
         self._query = cib.query
@@ -111,7 +111,7 @@ class _OrderGraph:
         return [parent.get("id", "") for parent in self._resources[name].iterancestors(*RESOURCES)]
 
     def read_stages(self, order: Element) -> Iterator[_Stage]:
-        """Yield the stages of an order constraint, earliest first."""
+        """Yield the steps of an order constraint, earliest first; each holds resources that act in parallel."""
         if first := order.get("first"):
             action = order.get("first-action", "start")
             yield _Stage(self.expand(first), action)
@@ -162,7 +162,10 @@ class _OrderGraph:
             self._add_resource(child, promotable=promotable)
 
     def remove_cycles(self) -> Iterator[tuple[list[str], list[str]]]:
-        """Yield the sorted constraint and resource ids of each cycle, and remove its last constraint from the graph."""
+        """Yield the sorted constraint ids and resource ids of each ordering cycle.
+
+        Each cycle is then broken by removing its last constraint from the graph, so that the next one can be found.
+        """
         while owners := {event.owner for event in self._find_cycle()}:
             constraints = sorted(owners & self._boundaries.keys())
             if not constraints:  # caused by duplicate resource ids, which schema validation reports

@@ -18,7 +18,7 @@ _REFERRING = ("instance_attributes", "meta_attributes", "utilization", "nvpair",
 
 
 def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Yield a warning for each ignored reference in the elements or their members."""
+    """Yield a warning for each `id-ref` in these objects or their members that the scheduler would ignore."""
     found = (each for element in elements for each in element.iter(*_REFERRING) if each.get("id-ref"))
     for reference in dict.fromkeys(found):
         resource = next(reference.iterancestors("primitive", "template", "group"), None)
@@ -36,7 +36,10 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
 
 
 def _find_copied(cib: Cib, resource: Element) -> set[Element]:
-    """Return the elements that the scheduler copies with this resource; none if it reads the resource in place."""
+    """Return the elements within which the scheduler can resolve a cloned or templated resource's id-refs.
+
+    The scheduler works on a separate copy of these elements. The set is empty for a resource that it reads in place.
+    """
     if resource.tag == "template":
         return {resource}
     if (template := cib.query.template(resource)) is not None:

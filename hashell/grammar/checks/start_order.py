@@ -23,7 +23,10 @@ def starts_before(one: etree._Element, other: etree._Element, links: Iterable[Li
 
 
 def has_constraint_path(links: Iterable[Link], relation: str, first: set[str], then: set[str]) -> bool:
-    """Return whether a chain of `relation` constraints leads from a resource in `first` to one in `then`."""
+    """Return whether constraints of one kind link two sets of resources, directly or transitively.
+
+    The path must lead from `first` to `then`.
+    """
     following = [link for link in links if link.relation == relation]
     reached, new = set(first), set(first)
     while new:

@@ -28,7 +28,10 @@ _PROVIDED = {
 
 
 def check_storage_order(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about resources that are ordered before the storage they use, if either is among the elements."""
+    """Warn about resources that are ordered to start before the storage that they use.
+
+    Either the resource or the storage must be among the checked objects.
+    """
     primitives = list(config.section("resources").iter("primitive"))
     places = [(place, each) for each in primitives for place in _provided_paths(config, each)]
     often = Counter(place for place, _ in places)

@@ -48,9 +48,10 @@ META: Mapping[str, ValueType] = {
 
 @dataclass(frozen=True, slots=True)
 class InvalidSetting:
-    """An invalid `value` for the setting `name`. `subject` is the name with its context, for messages.
+    """A setting whose value has the wrong type, with a hint for the user.
 
-    sure: the value certainly does not work. refused: the schema rejects it too.
+    subject: the name with its context, for messages. sure: the value certainly does not work. refused: the schema
+    rejects it too.
     """
 
     name: str
@@ -122,5 +123,8 @@ def _type_of(parameter: Parameter) -> ValueType:
 
 
 def kind_of(parameter: Parameter) -> str:
-    """Return the KINDS key for an agent parameter. Agents parse numbers and flags more leniently than the cluster."""
+    """Return the name of the value type that validates an agent parameter, or "" for none.
+
+    Agents parse numbers and flags more leniently than the cluster, so these get separate types.
+    """
     return parameter.means or {"integer": "number", "boolean": "flag"}.get(parameter.kind, "")

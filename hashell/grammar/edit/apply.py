@@ -78,7 +78,10 @@ def apply_statements(
 
 
 def create_in_order(config: Configuration, statements: Iterable[Statement]) -> Iterator[Statement]:
-    """Apply and yield statements as if each were typed. Call it inside `config.attempt()`. Raises HashellError."""
+    """Apply statements one at a time, as at the interactive prompt, and yield each once it is applied.
+
+    Call it inside `config.attempt()`. Raises HashellError.
+    """
     applier = _Applier(config, Mode.CREATE, None)
     for statement in statements:
         applier.apply([statement])
@@ -95,7 +98,10 @@ class _Applier:
 
     @cached_property
     def _constrained(self) -> set[str]:
-        """The ids that constraints may refer to, which spares most new containers a search of all constraints."""
+        """The cached resource ids that appear in constraints.
+
+        It avoids searching all constraints for most new groups and clones.
+        """
         constraints = self.config.section("constraints").iterchildren(*CONSTRAINTS)
         return {name for constraint in constraints for name in list_references(constraint)}
 
@@ -304,7 +310,7 @@ class _Applier:
         return element
 
     def _is_replaceable(self, old: Element, keyword: str) -> bool:
-        """Return whether a `keyword` statement may replace `old`: same type, or a compatible one in its section."""
+        """Return whether a statement may replace an existing object: their types must be equal or compatible."""
         if keyword_of(old) == keyword:
             return True
         if (
@@ -411,7 +417,7 @@ class _Applier:
     # -- references ----------------------------------------------------------------------------------------
 
     def _resolve_references(self, made: list[Element]) -> None:
-        """Resolve each `$id-ref=OBJECT` to that object's set. Raises HashellError for a dangling reference."""
+        """Point each `$id-ref=OBJECT` at that object's attribute set. Raises HashellError if it is dangling."""
         for top in made:
             for element in top.iter(etree.Element):
                 ref = element.get("id-ref")
@@ -433,9 +439,9 @@ class _Applier:
                 element.set("id-ref", inner[0].get("id", ""))
 
     def _restore_set_id(self, tag: str, ref: str) -> bool:
-        """Restore the id that a referenced set had in the replaced CIB, and return whether that succeeded.
+        """Repair a dangling id-ref by giving an attribute set the id that it had in the previous CIB.
 
-        This is needed because `show` omits the ids of parameter sets.
+        Returns whether that succeeded. This is needed because `show` omits the ids of parameter sets.
         """
         found = (
             next((e for e in self.previous.iterfind(f"configuration//{tag}") if e.get("id") == ref), None)

@@ -43,9 +43,10 @@ _OLD_STACKS = ("heartbeat", "openais", "classic openais", "classic openais (with
 
 
 def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]:
-    """Return converted copies of the statements, and add the notes to `cib`. Raises HashellError.
+    """Return copies of the statements with obsolete syntax converted, noting each change for the user.
 
     Call it inside `cib.attempt()`: a stored copy of a converted property is removed. Converting twice changes nothing.
+    Raises HashellError.
     """
     converted = [replace(statement, element=deepcopy(statement.element)) for statement in statements]
     given = {statement.id for statement in converted}
@@ -79,7 +80,7 @@ def resolve_meta_name(cib: Cib, resource: str, name: str) -> str:
 
 
 def preserve_stored(statement: Statement, stored: Element) -> Statement:
-    """Return a copy of `statement` in which the settings that `stored` already has will not be converted.
+    """Return a copy of a statement that exempts the settings already in the CIB from legacy conversion.
 
     The cluster may ignore an obsolete setting, so converting it during an unrelated edit could put it into effect.
     """
@@ -169,9 +170,10 @@ def _convert_requires(cib: Cib, statement: Statement) -> None:
 
 
 def _split_rules(cib: Cib, statement: Statement, given: set[str]) -> list[Statement]:
-    """Move each rule after the first into a location of its own, and return those. given: the ids in the input.
+    """Split a location constraint with several rules into one per rule, and return the added statements.
 
-    The new ids are fixed, so that loading a file again replaces the parts instead of doubling their scores.
+    given: the ids used in the input. The new ids are fixed, so that loading a file again replaces the parts instead of
+    doubling their scores.
     """
     parts = []
     for number, rule in enumerate(statement.element.findall("rule")[1:], 2):
@@ -259,9 +261,10 @@ def _convert_property(cib: Cib, statement: Statement, pair: Element, statements:
 def _move_to_defaults(
     cib: Cib, statement: Statement, pair: Element, statements: list[Statement], *, overwrite: bool
 ) -> None:
-    """Move a property into a defaults statement, which is added to `statements` if they have none.
+    """Convert an obsolete cluster property to its equivalent in `rsc_defaults` or `op_defaults`.
 
-    A default in the same input takes precedence. So does a stored one, unless `overwrite` is set.
+    A defaults statement is added if the input has none. A default in the same input takes precedence. So does a stored
+    one, unless `overwrite` is set.
     """
     typed, value = pair.get("name", ""), pair.get("value", "")
     section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]

@@ -28,9 +28,10 @@ class LostRestriction(CheckWarning):
 
 @contextmanager
 def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collection[str] = ()) -> Iterator[None]:
-    """Add a warning to `cib` for each constraint or restriction that a container's members lose in the block.
+    """Warn if an edit in the `with` block frees container members from constraints or meta attributes.
 
-    changed: the objects that the block edits or deletes. ignored: the constraints that the user changes explicitly.
+    Only meta attributes that keep a resource stopped or unmanaged count. Warnings go to `cib.notes`. changed: the
+    objects that the block edits or deletes. ignored: the constraints that the user changes explicitly.
     """
     members = [one.get("id", "") for each in changed if each.tag in CONTAINERS for one in each.iter("primitive")]
     before = _map_constraints(cib, members)
@@ -93,7 +94,7 @@ def _map_constraints(cib: Cib, names: list[str]) -> dict[str, set[str]]:
 
 
 def check_group_conflict(constraint: Element, group: str, members: list[str]) -> CheckWarning | None:
-    """Return a warning if the constraint relates two members in a way that their new group does not preserve."""
+    """Return a warning if a new group does not preserve a constraint between two of its members."""
     for (one, action), (other, next_action) in _list_related_pairs(constraint, members):
         if constraint.tag == "rsc_colocation" and score(constraint.get("score")) < 0:
             message = f"{one} and {other} are no longer kept apart, because group {group} runs them on one node"
@@ -112,7 +113,10 @@ def check_group_conflict(constraint: Element, group: str, members: list[str]) ->
 
 
 def _list_related_pairs(constraint: Element, members: list[str]) -> Iterator[tuple[tuple[str, str], tuple[str, str]]]:
-    """Yield each pair of members that the constraint relates, as (resource, action) with the earlier one first."""
+    """Yield each pair of group members that a constraint orders or colocates.
+
+    Each member is given as (resource, action), the earlier one first.
+    """
     first = constraint.get("first-action", "start")
     stages = [
         [(constraint.get("first") or constraint.get("rsc", ""), first)],

@@ -14,7 +14,10 @@ Element = etree._Element
 def set_node_attribute(
     cib: Cib, name: str, attribute: str, value: str | None, *, tag: str = "instance_attributes"
 ) -> None:
-    """Set (or, with None, delete) a permanent attribute of a node. tag: `utilization` for its capacities."""
+    """Set a permanent node attribute, or delete it if the value is None.
+
+    Pass `tag="utilization"` to change a utilization attribute instead.
+    """
     node = cib.node(name)
     suffix = "-utilization" if tag == "utilization" else ""
     if value is None:

@@ -20,7 +20,7 @@ _OPTIONAL_SECTIONS = ("rsc_defaults", "op_defaults", "acls", "alerts")
 
 
 def keep_order(cib: Cib, before: Element) -> None:
-    """Restore the order that sections and objects had in `before`, with new ones last.
+    """Restore the order that sections and objects had in an earlier CIB, with new ones last.
 
     Used after loading sorted text. Resource order breaks ties in placement, so reordering could move resources.
     """
@@ -35,7 +35,10 @@ def keep_order(cib: Cib, before: Element) -> None:
 
 
 def _sort_like(parent: Element, earlier: Element) -> None:
-    """Sort the children into their order in `earlier`, unless that would displace comments between them."""
+    """Reorder an element's children to match an earlier version of it, unless it contains XML comments.
+
+    Sorting would displace the comments.
+    """
     if any(not isinstance(child.tag, str) for child in parent):
         return
     places = {(child.tag, child.get("id")): place for place, child in enumerate(earlier)}
@@ -108,7 +111,10 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
 
 
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
-    """Remove `name` from a constraint or replace it with `heir`. Return whether the constraint still has an effect."""
+    """Remove or replace a resource in a constraint, and return whether the constraint still has an effect.
+
+    heir: the id of the replacement, or "" for none.
+    """
     if heir:
         return not replace_references(constraint, name, heir) or merge_references(constraint, heir)
     return remove_references(constraint, name)

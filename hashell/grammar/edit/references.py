@@ -36,10 +36,10 @@ def replace_references(constraint: Element, old: str, new: str) -> bool:
 
 
 def merge_references(constraint: Element, name: str) -> bool:
-    """Merge repeated references to `name` after `replace_references`, and return whether the constraint still has an
-    effect.
+    """Merge a constraint's duplicate references to a resource, and return whether it still has an effect.
 
-    Repetitions stay if merging would lose a dependency, as in the order `web disk web`, which the commit then refuses.
+    Duplicates arise from `replace_references`. They stay if merging would lose a dependency, as in the order `web disk
+    web`, which the commit then refuses.
     """
     if any(constraint.get(one) == name == constraint.get(other) for one, other in _SIDES.values()):
         return False
@@ -120,7 +120,7 @@ def _reduce(constraint: Element) -> bool:
 
 
 def _convert_to_pair(constraint: Element, refs: list[Element]) -> None:
-    """Rewrite sets with two members in total in the two-resource form, if that form can express them."""
+    """Rewrite a constraint whose sets hold only two resources without sets, if the meaning stays the same."""
     sets = constraint.findall("resource_set")
     if any(_is_parallel(each) or _is_any_of(each) or each.get("kind") or each.get("score") for each in sets):
         return

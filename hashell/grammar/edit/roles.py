@@ -56,9 +56,9 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 
 
 def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
-    """Return the members of a command's target resource that override a meta attribute with a different value.
+    """Return the members of a group, clone or bundle that set a meta attribute to a conflicting value.
 
-    itself: check the target resource too.
+    The container is the one that a command on `name` applies to. itself: check that resource too.
     """
     owner = cib.command_target(name)
     return [

@@ -41,9 +41,9 @@ def _probe(operation: str, interval: str) -> tuple[str, str]:
 
 
 def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: str = "") -> None:
-    """Set trace_ra (and trace_dir) on operations; start, stop and the probe are made if they are not configured.
+    """Enable agent tracing for a resource's operations by setting `trace_ra` and optionally `trace_dir`.
 
-    The probe is the monitor operation with interval 0.
+    Start, stop and the probe (a monitor with interval 0) are added as needed if they are not configured.
     """
     owner = cib.resource(name)
     made = ["start", "stop"] + (["promote", "demote"] if cib.query.is_promotable(enclosing_clone(owner)) else [])
@@ -97,7 +97,7 @@ def untrace(cib: Cib, name: str, operation: str = "", interval: str = "") -> Non
 
 
 def _drop_bare(op: Element, name: str) -> None:
-    """Remove an operation that `trace` created, if it has no settings left."""
+    """Remove an operation that was added only for tracing, if it has no settings left."""
     bare = {"id": f"{name}-{op.get('name')}-0", "name": op.get("name"), "interval": "0"}
     holder = op.getparent()
     if len(op) or dict(op.items()) != bare or holder is None:

@@ -43,7 +43,10 @@ def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, ta
 
 
 def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: str) -> None:
-    """Make a value effective if another set outranks it, without editing the template or a referenced set."""
+    """Ensure that a newly set attribute takes effect when a higher-priority attribute set overrides it.
+
+    Templates and referenced sets are never edited; a set with a higher score is added instead.
+    """
     winner = next(iter(cib.query.attributes(owner, tag).settings(name)), None)
     if winner is None or winner.conditional or winner.value == value:
         return
@@ -69,7 +72,10 @@ def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> b
 
 
 def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = "instance_attributes") -> None:
-    """Set a parameter (or, by `tag`, a meta attribute or a utilization) of the resource itself. Raises HashellError."""
+    """Set a parameter directly on a resource. Raises HashellError.
+
+    `tag` can select meta or utilization attributes instead.
+    """
     if is_redacted_value(name, value):
         raise object_error(
             f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value"

@@ -16,10 +16,10 @@ _INTENDED_ESCAPE = re.compile(r"""\\[\s'"\\]|\A\\(?:[#$]|\W\Z)""")
 
 
 def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diagnostic]:
-    """Return a warning for each word with a suspect character. Raises HashellError for one that XML cannot store.
+    """Return a warning for each word with a curly quote, or an invisible or control character.
 
-    strict: also refuse suspect characters outside straight quotes. Inside them they stay legal, so that every stored
-    value can be saved and loaded.
+    Raises HashellError for a character that XML cannot store. strict: also refuse the others outside straight quotes.
+    Inside them they stay legal, so that every stored value can be saved and loaded.
     """
     warnings: list[Diagnostic] = []
     for word in words:
@@ -40,7 +40,10 @@ def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diag
 
 
 def check_backslashes(word: Word) -> Diagnostic | None:
-    """Return a warning for the first removed backslash that escapes nothing. It omits the word, which may be secret."""
+    """Return a warning if a word has an unquoted backslash that escapes nothing and so is dropped.
+
+    The warning does not quote the word, which may be a secret.
+    """
     typed = word.typed
     for found in _QUOTED.finditer(typed):
         if found[0].startswith("\\") and not _INTENDED_ESCAPE.match(typed, found.start()):

@@ -116,7 +116,10 @@ def _topology(text: str, loc: int, tokens: Any) -> Elem:
 
 
 def _number_by_value(levels: list[Elem]) -> None:
-    """Number the levels of each attribute value from 1. crmsh counts across values, which soon exhausts the range."""
+    """Number the fencing levels that target a node attribute, starting at 1 for each attribute value.
+
+    crmsh counts across values, which soon exhausts the allowed range.
+    """
     counts: dict[tuple[str, str], int] = {}
     for level in levels:
         if "target-attribute" in level.attrs:

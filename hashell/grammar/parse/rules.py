@@ -139,7 +139,10 @@ def _set(tag: str) -> Any:
 
 
 def set_body(tag: str, one_rule: Parser, first: bool = False) -> Parser:
-    """Build the parser for an attribute set's contents. `first` selects the implicit set, which cannot be empty."""
+    """Build the parser for the contents of an attribute set: id, score, rules and name=value pairs.
+
+    first: parse the leading set that has no keyword, which cannot be empty.
+    """
     pair = nvpair()
     prefix = pp.Opt(id_words()) + pp.Opt(mark("score", score_word()))
     body = prefix + pp.ZeroOrMore(one_rule) + pp.ZeroOrMore(pair)

@@ -51,7 +51,7 @@ def keyword(name: str, *aliases: str) -> Parser:
 
 
 def mark(kind: str, parser: Parser, change: Callable[[str], str] = str) -> Parser:
-    """Make `parser` return its word as a Mark of the given kind."""
+    """Make a parser label its result with a kind, such as id or score, by wrapping it in a `Mark`."""
     return parser.add_parse_action(lambda t: Mark(kind, change(t[0])))
 
 
@@ -146,7 +146,10 @@ def attribute_pair() -> Parser:
 
 
 def split_marks(tokens: Any) -> tuple[dict[str, str], list[Elem]]:
-    """Split parse results into a dictionary of marks (the first of each kind wins) and a list of elements."""
+    """Split parse results into a dictionary of labelled values (id, score, …) and a list of XML elements.
+
+    If a label repeats, its first value is used.
+    """
     marks: dict[str, str] = {}
     elements: list[Elem] = []
     for token in tokens:
@@ -163,6 +166,9 @@ def with_description(marks: Mapping[str, str], **attributes: str) -> dict[str, s
 
 
 def require_end(parser: Parser, leftover: str) -> Parser:
-    """Require `parser` to consume the whole statement. `leftover` is the "expected" text if words remain."""
+    """Return a parser that fails unless it consumes the whole statement.
+
+    `leftover` describes the expected input in the error message.
+    """
     end = pp.Regex(rf"[{SEP}]*\Z").set_whitespace_chars("").set_name(leftover)
     return parser + end.suppress()

@@ -121,7 +121,7 @@ def _join_rows(rows: list[list[str]], keyword: str) -> list[str]:
 
 
 def _in_rule(row: list[str]) -> bool:
-    """Return whether a name=value word would belong to the date expression of a rule in this row."""
+    """Return whether an output line is a rule with a date expression, which takes name=value words."""
     return bool(row) and row[0] == "rule" and any(w in ("date", "in", "in_range", "spec", "date_spec") for w in row)
 
 

@@ -39,12 +39,15 @@ _PAIR = re.compile(r'(\w+)=("[^"]*"|\S*)')
 
 
 def part_of(head: str, number: int) -> str:
-    """Return the field prefix of a rule's nth condition, counted from 1. head: the rule's field prefix."""
+    """Return the key prefix for a rule's nth condition (from 1) in a constraint's field dictionary.
+
+    head: the key prefix of the rule.
+    """
     return f"{head}if{number}"
 
 
 def parts_in(values: Values, head: str) -> Iterator[str]:
-    """Yield the field prefix of each condition of a rule."""
+    """Yield the key prefix of each of a rule's conditions in a constraint's field dictionary."""
     number = 1
     while key(part_of(head, number), "attribute") in values:
         yield part_of(head, number)
@@ -65,7 +68,10 @@ def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
 
 
 def _condition(element: Element) -> tuple[str, str, str]:
-    """Return a condition's (attribute, test, value). If crm syntax cannot express it, only the value is set."""
+    """Convert a rule expression to (attribute, operator, value).
+
+    If crm syntax cannot express it, the value is a description and the other two are empty.
+    """
     if element.tag == "date_expression":
         return DATE, *_date(element)
     if element.tag != "expression":
@@ -138,7 +144,7 @@ def _describe_condition(values: Values, part: str) -> list[Piece]:
 
 
 def test_text(test: str) -> str:
-    """Return the English wording of a test, such as `is at least version` for `version:gte`."""
+    """Return the English wording of a rule operator, such as `is at least version` for `version:gte`."""
     kind, _, operation = test.rpartition(":")
     return " ".join(filter(None, [TESTS.get(operation, operation), TYPES.get(kind, kind)]))
 

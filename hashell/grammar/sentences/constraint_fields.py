@@ -69,7 +69,7 @@ def _score(element: Element) -> str:
 
 
 def split_location_score(score: str) -> tuple[str, str]:
-    """Split a location score into the `relation` and `points` fields."""
+    """Split a location score into its meaning (prefers, avoids, never or may run) and its absolute value."""
     if score == "0":
         return MAY, score
     if not score.startswith("-"):
@@ -82,7 +82,7 @@ def _split_colocation_score(score: str) -> tuple[str, str]:
 
 
 def score_of(values: Values, head: str = "") -> str:
-    """Combine the `relation` and `points` fields into a score."""
+    """Rebuild a constraint's signed score from its direction, such as prefers or avoids, and its magnitude."""
     relation, points = values.get(f"{head}relation", ""), values.get(f"{head}points", "")
     if relation == MAY:
         return "0"
@@ -95,7 +95,7 @@ def score_of(values: Values, head: str = "") -> str:
 
 
 def clause_prefixes(values: Values) -> list[str]:
-    """Return the field prefix of each node preference or rule in a location constraint."""
+    """Return the key prefix of each node preference or rule in a location constraint's field dictionary."""
     found = [""]
     while f"rule{len(found) + 1}.relation" in values:
         found.append(f"rule{len(found) + 1}.")

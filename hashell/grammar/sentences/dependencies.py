@@ -30,9 +30,10 @@ _SEPARATE = ("any", "one")
 
 @dataclass(frozen=True)
 class Link:
-    """An ordering or colocation dependency of `then` on `first`. `relation` is after, with or apart.
+    """An order or colocation dependency between two resources.
 
-    promoted: it refers to the promoted role of `first`. firm: it is mandatory.
+    The resource `then` depends on `first`. relation: after, with or apart. promoted: it refers to the promoted role of
+    `first`. firm: it is mandatory.
     """
 
     id: str

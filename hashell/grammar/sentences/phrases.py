@@ -143,7 +143,7 @@ def _describe_score(points: str) -> str:
 
 
 def parts_of(values: Values) -> list[str]:
-    """Return the field prefixes ("1", "2", …) of a constraint's resources or resource sets."""
+    """Return the key prefix ("1", "2", …) of each resource or resource set in a constraint's field dictionary."""
     found: list[str] = []
     while key(str(len(found) + 1), "resources") in values:
         found.append(str(len(found) + 1))
@@ -155,7 +155,10 @@ def names_in(values: Values, part: str) -> list[str]:
 
 
 def _describe_set(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
-    """Yield the sentence fragments for one resource set. role: "when" or "where", the wording used for its role."""
+    """Yield the fragments of English text that describe one resource set of a constraint.
+
+    `role` selects whether the set's role is phrased with "when" or "where".
+    """
     names, how = names_in(values, part), values.get(key(part, "how"), "")
     yield Piece(join_with_and(names), key(part, "resources"))
     if len(names) > 1 or how:

@@ -52,7 +52,10 @@ def _member(name: str, qualifier: str) -> str:
 
 
 def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
-    """Render a constraint's resources in plain or set syntax. least: the number of resources in the plain form."""
+    """Return the words that list a constraint's resources, using resource set syntax where necessary.
+
+    least: the number of resources that this type of constraint takes without sets.
+    """
     parts = parts_of(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")
     if not values.get("sets") and (is_pair(values) if least > 1 else single):

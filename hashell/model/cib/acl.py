@@ -143,7 +143,7 @@ def may_be_filtered(visible: etree._Element, user: str, groups: Sequence[str]) -
 
 
 def _purge(element: etree._Element, flags: Flags) -> bool:
-    """Reduce an element to its readable parts; False when there are none."""
+    """Remove the parts of an element that ACLs hide from the user, and return whether anything remains."""
     own = flags.get(element, ())
     if "read" in own or "write" in own:
         return True

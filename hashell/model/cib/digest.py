@@ -17,7 +17,10 @@ VOLATILE = frozenset({"crm-debug-origin", "cib-last-written", "update-origin", "
 
 
 def digest_v1(element: etree._Element) -> str:
-    """On-disk and operation digest: MD5 of a space, the compact text and a newline, as 32 hex digits."""
+    """Return the MD5 hex digest used for CIB files and operation parameters.
+
+    It covers a space, the compact XML and a newline.
+    """
     return hashlib.md5(f" {compact(element)}\n".encode(), usedforsecurity=False).hexdigest()
 
 

@@ -227,5 +227,8 @@ def expand_score(name: str, old: str | None, value: str) -> str:
 
 
 def requests_in(request: etree._Element) -> list[etree._Element]:
-    """Return a request and all elements nested in its transaction, whatever their tags."""
+    """Return a CIB request followed by the sub-requests of its transaction, if it has one.
+
+    Every child of the transaction counts, whatever its tag.
+    """
     return [request, *request.iterfind(".//cib_transaction/*")]

@@ -22,14 +22,14 @@ PURGED_BY_ATTRD = "3.20.5"
 
 
 def effective_feature_set(told: str | None) -> str:
-    """Return the feature set to operate with: the CIB's (`told`) if it is a supported older one, else hashell's."""
+    """Return the CRM feature set to use: the CIB's if it is older but still supported, else hashell's own."""
     if told and compare_feature_sets(_OLDEST, told) <= 0 and compare_feature_sets(told, FEATURE_SET) < 0:
         return told
     return FEATURE_SET
 
 
 def is_feature_set_at_least(feature_set: str, since: str) -> bool:
-    """Return whether `feature_set` is at least `since`."""
+    """Return whether a CRM feature set is the given version or newer."""
     return compare_feature_sets(feature_set, since) >= 0
 
 
@@ -67,7 +67,7 @@ def feature_set_in_patch(diff: etree._Element) -> str:
 
 
 def downgrade_node_states(element: etree._Element) -> None:
-    """Convert the timestamps in node states to the flags that feature sets before `TIMES` use."""
+    """Convert the `in_ccm` and `crmd` timestamps in node states to the flags that older Pacemaker expects."""
     for state in element.iter("node_state"):
         for name, words in (("in_ccm", ("false", "true")), ("crmd", ("offline", "online"))):
             if state.get(name, "").isdigit():

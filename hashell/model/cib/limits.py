@@ -43,7 +43,10 @@ def depth(element: etree._Element) -> int:
 
 
 def longest_tag(elements: Iterable[etree._Element]) -> int:
-    """Return the size of the largest start tag's attributes: exact above TAG_BYTES, otherwise an upper bound."""
+    """Return the largest total attribute size of any XML element in these trees.
+
+    The result is exact above the limit TAG_BYTES, and otherwise only an upper bound.
+    """
     longest = 0
     for root in elements:
         text = len(etree.tostring(root))

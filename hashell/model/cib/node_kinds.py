@@ -81,7 +81,7 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
 
 
 def names_in(found: Iterable[Element]) -> list[str]:
-    """Return the node names in the elements that the `REMOTE_NODES_XPATH` XPath matched."""
+    """Extract the node names from the results of the XPath query for remote nodes."""
     names = (element.get(_NAMES.get(str(element.tag), "id")) for element in found)
     return [name for name in names if name]
 

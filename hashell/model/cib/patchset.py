@@ -93,7 +93,10 @@ def create(
 
 
 def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._Element]) -> list[etree._Element]:
-    """Return `found` with the change to the root's attributes recomputed, after counters and timestamps were set."""
+    """Return a list of patchset changes with the entry for the <cib> root's attributes recomputed.
+
+    Call it after updating the version counters and timestamps.
+    """
     deletes = [change for change in found if change.get("operation") == "delete"]
     rest = [
         change
@@ -123,9 +126,10 @@ def _are_equal(old: etree._Element, new: etree._Element) -> bool:
 def _compare(
     old: etree._Element, new: etree._Element, path: str, deletes: list[etree._Element], unequal: int = 0
 ) -> list[etree._Element]:
-    """Return the changes between two elements, except deletions, which are appended to `deletes` in old-tree order.
+    """Recursively diff two elements, and return the create, modify and move changes.
 
-    Children with equal serializations are skipped. On the top `unequal` levels that test costs more than it saves.
+    Deletions are appended to `deletes` in old-tree order. Children with equal serializations are skipped, except on the
+    top `unequal` levels, where that test costs more than it saves.
     """
     result = compare_attributes(old, new, path)
     old_children, new_children = list(old), list(new)

@@ -27,7 +27,10 @@ _PACEMAKER_MAX_BYTES = 254
 
 
 class Secret(NamedTuple):
-    """A parameter of a primitive, or of one instance (`id:N`) of a globally unique clone."""
+    """Identifies a secret by resource id and parameter name.
+
+    The resource is a primitive, or one instance (`id:N`) of a globally unique clone.
+    """
 
     resource: str
     parameter: str
@@ -42,17 +45,20 @@ class Secret(NamedTuple):
 
     @property
     def is_valid(self) -> bool:
-        """Whether the names denote a file of its own inside the secrets directory."""
+        """Whether the resource and parameter names are safe to use as a path in the secrets directory."""
         are_file_names = all(name and name[0] != "." and "/" not in name and name.isprintable() for name in self)
         return are_file_names and not self.parameter.endswith(SIGN_SUFFIX)
 
     def command(self, verb: str) -> str:
-        """Return the shell command that applies `verb` to this secret."""
+        """Return the `resource secret` command line for an action on this secret, such as set or delete."""
         return shlex.join(["resource", "secret", self.base.resource, verb, self.parameter])
 
 
 def is_portable(value: str) -> bool:
-    """Check whether Pacemaker reads a value back unchanged: it takes one line and strips trailing white space."""
+    """Return whether Pacemaker would read a secret's value from its file unchanged.
+
+    Pacemaker reads only one line and strips trailing white space.
+    """
     data = value.encode()
     return 0 < len(data) <= _PACEMAKER_MAX_BYTES and b"\n" not in data and data == data.rstrip()
 
@@ -67,7 +73,7 @@ def find_owner(cib: Element, name: str) -> Element | None:
 
 
 def effective_pairs(attributes: Attributes, name: str) -> list[Element]:
-    """Return the nvpairs that can supply a value, whatever the result of their rules."""
+    """Return every nvpair that could determine a parameter's value, depending on how rules evaluate."""
     return [setting.source for setting in attributes.settings(name)[: len(attributes.possible(name))]]
 
 
@@ -129,7 +135,7 @@ def is_online(cib: Element, node: str) -> bool:
 
 
 def list_bans(cib: Element) -> list[Element]:
-    """Return the constraints that keep resources off nodes which missed a secret."""
+    """Return the constraints that ban resources from nodes with a missing or outdated secret."""
     return list(filter(_is_ban, cib.iterfind("configuration/constraints/rsc_location")))
 
 
@@ -139,7 +145,7 @@ def find_ban(cib: Element, secret: Secret, node: str) -> Element | None:
 
 
 def add_ban(cib: Element, secret: Secret, node: str) -> None:
-    """Keep a node from starting, probing or fencing with the secret's resource."""
+    """Ban a resource from a node that lacks its current secret, including for probes and fencing."""
     constraints, primitive = cib.find("configuration/constraints"), find_owner(cib, secret.base.resource)
     if constraints is None or primitive is None or find_ban(cib, secret, node) is not None:
         return
@@ -150,7 +156,7 @@ def add_ban(cib: Element, secret: Secret, node: str) -> None:
 
 
 def remove_ban(cib: Element, secret: Secret, node: str) -> None:
-    """Record that the node has the current value."""
+    """Remove the constraint that banned a resource from a node while its secret there was outdated."""
     if (ban := find_ban(cib, secret, node)) is not None:
         _remove(ban)
 

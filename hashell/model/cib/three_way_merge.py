@@ -53,9 +53,9 @@ class MergeResult:
 
 
 def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> MergeResult:
-    """Apply the configuration changes from `base` to `mine` to a copy of `current`, keeping status and counters.
+    """Merge local configuration edits into a copy of the current CIB, keeping its status and version.
 
-    settled: resolved conflicts by object id; True selects `mine`.
+    The edits are the changes from `base` to `mine`. settled: resolved conflicts by object id; True selects `mine`.
     """
     work = _Merge(settled or {})
     root = copy.deepcopy(current)
@@ -98,7 +98,7 @@ class _Merge:
         self._settled = settled
 
     def _takes_mine(self, clash: MergeConflict) -> bool:
-        """Return whether a conflict was resolved in favour of `mine`, and record it if it is unresolved."""
+        """Return whether a merge conflict was resolved in favour of the local edit; record it if unresolved."""
         if clash.owner not in self._settled:
             self.clashes.append(clash)
         return self._settled.get(clash.owner, False)
@@ -168,7 +168,10 @@ class _Merge:
 
 
 def _prefer_mine(base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
-    """Return `mine`, plus the changes that only `theirs` made to parameters or operation attributes."""
+    """Resolve a conflict in favour of the local version, keeping the other side's non-conflicting values.
+
+    Only changes to parameters and operation attributes are kept.
+    """
     result = copy.deepcopy(mine)
     if base is None or result is None or theirs is None:
         return result
@@ -257,7 +260,10 @@ def _is_moved(old: list[Key], ours: list[Key]) -> bool:
 
 
 def _order(order: list[Key], further: list[Key]) -> list[Key]:
-    """Insert the keys that only `further` has into `order`, next to their neighbours, and return the list."""
+    """Merge two ordered lists: insert the second's extra keys into the first, next to their neighbours.
+
+    Returns the first list.
+    """
     known = set(order)
     first = next((key for key in further if key in known), None)
     place = order.index(first) if first is not None else len(order)

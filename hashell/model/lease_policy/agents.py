@@ -14,7 +14,7 @@ from hashell.model.query import Agent
 
 
 class Trait(StrEnum):
-    """An agent's category under the lease policy."""
+    """An agent's category, which decides whether it may fail over on lease expiry, before fencing."""
 
     ADDRESS = "address"  # a virtual IP that the lease filter can block
     HARMLESS = "harmless"  # stateless: may run on two nodes if only one is reachable
@@ -53,7 +53,10 @@ _MOUNTS = (".mount", ".automount", ".swap")
 
 
 def _table() -> dict[tuple[str, str], Trait]:
-    """Map (provider, agent) to its trait. Units use the provider `systemd`; stateful agents match any provider."""
+    """Map each known (provider, agent) to its category: stateless, virtual IP or stateful.
+
+    Units use the provider `systemd`; stateful agents match any provider.
+    """
     harmless = {"heartbeat": _HARMLESS, "pacemaker": _HARMLESS, "hashell": _OWN, "systemd": _HARMLESS_UNITS}
     table = {(provider, name): Trait.HARMLESS for provider, names in harmless.items() for name in names.split()}
     table |= {("heartbeat", name): Trait.ADDRESS for name in ADDRESSES}
@@ -64,7 +67,7 @@ _TRAITS = MappingProxyType(_table())
 
 
 def trait_of(agent: Agent) -> Trait:
-    """Return what is known about the agent's safety under a lease."""
+    """Classify an agent by whether it may safely fail over on lease expiry, before fencing."""
     kind, provider, name = agent
     if kind == "ocf":
         return _TRAITS.get(("", name)) or _TRAITS.get((provider, name), Trait.UNKNOWN)

@@ -21,9 +21,10 @@ _Id = TypeVar("_Id")
 
 
 class Chains:
-    """The dependency chains of a configuration. A bundle represents the primitive inside it.
+    """Partitions resources into chains: sets that are connected by groups and mandatory constraints.
 
-    With `loosely`, every order and colocation ties resources together, whatever its kind and score.
+    A bundle represents the primitive inside it. With `loosely`, every order and colocation connects resources, whatever
+    its kind and score.
     """
 
     def __init__(self, configuration: _Element, *, loosely: bool = False) -> None:
@@ -43,7 +44,7 @@ class Chains:
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
-        """Yield each chain as its resources in document order, and the cloned primitives that it depends on."""
+        """Yield each set of interdependent resources, in document order, with the cloned primitives it needs."""
         chains: dict[str, list[str]] = {}
         for id in self.primitives:
             if id not in self.cloned:
@@ -52,7 +53,10 @@ class Chains:
             yield members, self._below(members)
 
     def tied_to(self, ids: Iterable[str]) -> set[str]:
-        """Return these primitives and all that are connected to them in either direction, including through clones."""
+        """Return the given primitives and all that groups or constraints connect to them, transitively.
+
+        Connections count in both directions, and through clones.
+        """
         beside: dict[str, set[str]] = {}
         ties = [(id, self._root(id)) for id in self.primitives]
         for one, other in ties + [(id, clone) for id, clones in self._stands.items() for clone in clones]:
@@ -86,7 +90,10 @@ class Chains:
         return self._parts.get(id or "", [])
 
     def _constrain(self, constraint: _Element) -> None:
-        """Merge a constraint's resources into one chain. Direction is ignored, since chains are covered as a whole."""
+        """Record that all resources in a constraint belong to the same dependency chain.
+
+        Direction is ignored, because the fencing lease covers a chain as a whole.
+        """
         ids = [constraint.get(name) for name in ("first", "then", "rsc", "with-rsc")]
         ids += self.query.set_members(constraint)
         self._tie([part for id in ids for part in self.named(id)])
@@ -116,7 +123,7 @@ class Chains:
 
 
 def find_reachable(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
-    """Return `ids` and all vertices that are reachable from them in the graph `ways`."""
+    """Return all vertices of a graph that are reachable from the given ones, including themselves."""
     found, new = set[_Id](), set(ids)
     while new:
         found |= new

@@ -1,4 +1,4 @@
-"""Determines for each resource whether the fencing lease covers it, or why it must wait for fencing."""
+"""Determines which resources may fail over on lease expiry, and why the others must wait for fencing."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ class Obstacle:
 
 @dataclass(frozen=True)
 class Coverage:
-    """The lease coverage of uncloned primitives, by id. Fence devices are omitted, as they never wait for fencing."""
+    """Records which uncloned primitives may fail over on lease expiry and which must wait for fencing.
+
+    Fence devices are omitted, as they never wait for fencing.
+    """
 
     covered: dict[str, str] = field(default_factory=dict)  # resource -> its virtual IP resource
     waiting: dict[str, Obstacle] = field(default_factory=dict)
@@ -50,7 +53,10 @@ class Coverage:
 
 
 def coverage_of(cib: _Element) -> Coverage:
-    """Compute the lease coverage of a CIB. It is empty if a cluster option rules out leases."""
+    """Determine which resources in a CIB may fail over when a lost node's fencing lease expires.
+
+    The result is empty if a cluster option rules out leases.
+    """
     found = Coverage()
     configuration = cib.find("configuration")
     if configuration is None or not allows_leases(configuration.find("crm_config")):
@@ -72,12 +78,12 @@ def coverage_of(cib: _Element) -> Coverage:
 
 
 def find_covered(cib: _Element) -> dict[str, str]:
-    """Map each primitive that may fail over on the lease alone to its virtual IP resource."""
+    """Map each primitive that may fail over on lease expiry, before fencing, to its virtual IP resource."""
     return coverage_of(cib).covered
 
 
 def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
-    """Return the most serious obstacle to lease coverage among the resources, if any, and their virtual IPs."""
+    """Return the main reason why a set of resources must wait for fencing (or None), and its virtual IPs."""
     obstacles, addresses = [], []
     for id in ids:
         element = chains.primitives[id]

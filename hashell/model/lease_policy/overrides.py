@@ -1,4 +1,7 @@
-"""The resource settings that widen or restrict lease coverage. A value under a rule counts as set."""
+"""Resource settings that override whether a resource may fail over on lease expiry, before fencing.
+
+A value under a rule counts as set.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,10 @@ if TYPE_CHECKING:
 
 
 class Overrides:
-    """Reads these settings, in lower case. Most configurations have none, and then no resource is inspected."""
+    """Reads the `requires`, `fencing-lease` and network namespace settings of resources.
+
+    Values are in lower case. Most configurations have none, and then no resource is inspected.
+    """
 
     def __init__(self, configuration: _Element) -> None:
         self._query = CibQuery(configuration)

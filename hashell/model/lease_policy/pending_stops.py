@@ -1,6 +1,6 @@
-"""Scheduler input constraints that keep resources from depending on clone instances that are still stopping.
+"""Temporary constraints that keep resources off nodes where a clone that they need is still stopping.
 
-See `hashell.model.operation.unfinished`.
+They exist only in the scheduler's input. See `hashell.model.operation.unfinished`.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ class PendingStopPolicy:
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
-        """Yield the dependents of a stopping instance that can use another instance without moving a healthy service.
+        """Yield the resources colocated with a stopping clone instance that can safely be banned from its node.
 
-        No member of such a resource's chain runs on that node, and it either runs elsewhere already or affects the
-        placement of no other chain.
+        The ban must not move a healthy service: no member of the resource's dependency chain runs on that node, and it
+        either runs elsewhere already or affects the placement of no other chain.
         """
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
@@ -47,7 +47,10 @@ class PendingStopPolicy:
                 yield id
 
     def is_replica(self, one: UnfinishedOperation) -> bool:
-        """Return whether this is the stop of a promotable instance, which the scheduler should not promote."""
+        """Return whether an unfinished operation is the stop of a promotable clone instance.
+
+        The scheduler should not promote such an instance.
+        """
         clone = self._chains.cloned.get(base_name(one.resource))
         return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
 
@@ -57,7 +60,10 @@ class PendingStopPolicy:
 
     @cached_property
     def _entangled(self) -> set[str]:
-        """The members of chains that influence the placement of another chain or of a promotion."""
+        """The resources whose dependency chain is colocated with another chain or with a promotable clone.
+
+        Moving them could move other services or a promotion.
+        """
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
             ids = [colocation.get("rsc"), colocation.get("with-rsc"), *self._query.set_members(colocation)]
@@ -74,9 +80,10 @@ def _find_active(status: _Element) -> set[str]:
 
 
 def avoid_stopping_instances(cib: _Element) -> None:
-    """Add constraints to a scheduler input that ban dependents and promotion from nodes with a stopping instance.
+    """Ban promotion and dependent resources from nodes where a clone instance is still stopping.
 
-    The instance itself still counts as running: if its stop were scheduled, the clone's starts on all nodes would wait.
+    The constraints are added to the scheduler's input. The instance itself still counts as running: if its stop were
+    scheduled, the clone's starts on all nodes would wait.
     """
     found, constraints = add_pending_entries(cib), cib.find("configuration/constraints")
     if not found or constraints is None:
@@ -103,5 +110,5 @@ def add_location_constraint(
 
 
 def stopping_resource_of_ban(constraint: str) -> str:
-    """Return the stopping resource for which `avoid_stopping_instances` created this constraint id, or ''."""
+    """Extract the stopping clone instance from the id of a ban generated for it; return '' for other ids."""
     return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

@@ -21,7 +21,10 @@ _MAY_REST = etree.XPath("configuration/resources/*/group and .//nvpair[@name='ma
 
 
 def count_promoted_in_maintenance(cib: _Element) -> None:
-    """Set the option that counts promoted groups on nodes in maintenance, if the scheduler input may have any."""
+    """Make the scheduler count groups promoted on nodes in maintenance, to prevent a second promotion.
+
+    This sets an option in the scheduler's input, if that may contain such a group.
+    """
     for options in cib.iterfind("configuration/crm_config") if _MAY_REST(cib) else ():
         block = etree.SubElement(options, "cluster_property_set", id=COUNT_RESTING)
         etree.SubElement(block, "nvpair", id=f"{COUNT_RESTING}-value", name=COUNT_RESTING, value="true")

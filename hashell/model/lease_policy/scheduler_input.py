@@ -35,9 +35,10 @@ class SchedulerInputPreparer:
         self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
-        """Turn a CIB copy into the scheduler input, given the ids of lost nodes whose leases have expired (`silent`).
+        """Adjust a CIB copy for the scheduler, so that eligible resources can fail over before fencing.
 
-        Returns the node id and resource of each history that was rewritten; see `taken_over`.
+        silent: the ids of lost nodes whose leases have expired. Returns the node id and resource of each operation
+        history that was rewritten as stopped; see `taken_over`.
         """
         self.ease(cib, silent)
         found = self.taken_over(cib, returning)
@@ -50,7 +51,7 @@ class SchedulerInputPreparer:
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
-        """Set requires=quorum on covered resources so that they start before fencing. Return False if not applicable.
+        """Set requires=quorum on the resources that may fail over before fencing; return whether that applied.
 
         Nothing changes if any possibly unclean node is missing from `silent` (ids of nodes with an expired lease),
         because that node may still be running resources.
@@ -109,7 +110,10 @@ class SchedulerInputPreparer:
 
 
 def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:
-    """Yield the resources in `ids` without an explicit `requires`, or their group or clone if all members qualify."""
+    """Yield the ids of the given resources that do not set `requires`.
+
+    If that holds for all members of a group or clone, its id is yielded instead.
+    """
     configuration = cib.find("configuration")
     if configuration is None or not ids:
         return

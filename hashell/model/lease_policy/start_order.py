@@ -51,7 +51,10 @@ class Sequences:
 
 
 def find_colocated_dependents(configuration: _Element, chains: Chains, id: str) -> set[str]:
-    """Return the primitives that plain mandatory colocations tie to this one's node, transitively."""
+    """Return the primitives that must run on the same node as a resource, directly or transitively.
+
+    Only plain mandatory colocations are followed.
+    """
     beside: dict[str, set[str]] = {}
     for one, other in _colocation_pairs(configuration):
         for first in chains.named(one):
@@ -60,7 +63,10 @@ def find_colocated_dependents(configuration: _Element, chains: Chains, id: str) 
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
-    """Sort ids topologically by `before`, otherwise keeping their order. A cycle is broken where it closes."""
+    """Sort resource ids so that each follows its prerequisites, otherwise keeping their order.
+
+    A dependency that would close a cycle is ignored.
+    """
     place = {id: number for number, id in enumerate(ids)}
     ordered, seen = list[str](), set[str]()
     stack = [(id, False) for id in reversed(ids)]
@@ -76,7 +82,7 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
 
 
 def _group_pairs(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
-    """Yield adjacent members of the groups in which this meta attribute cannot be false."""
+    """Yield each pair of consecutive group members, skipping groups that may disable a given meta attribute."""
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))

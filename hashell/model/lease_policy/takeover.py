@@ -28,9 +28,9 @@ _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='s
 
 
 def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
-    """Yield the resources that may have failed over early: uncloned primitives not known to be stateful.
+    """Yield the resources that may have failed over before fencing: uncloned and not known to be stateful.
 
-    A stateful resource never starts early. If one is active twice, the scheduler must handle that as an error.
+    A stateful resource never starts before fencing. If one is active twice, the scheduler must handle that as an error.
     """
     configuration = cib.find("configuration")
     if configuration is None:
@@ -48,7 +48,10 @@ def running_histories(state: _Element) -> list[_Element]:
 
 
 def active_histories(state: _Element) -> list[_Element]:
-    """Return the histories of running and starting resources; a start may still be pending at the next node loss."""
+    """Return the operation histories of the resources that are running or starting on a node.
+
+    A start may still be pending when the next node is lost.
+    """
     return running_histories(state) + starting_histories(state)
 
 
@@ -58,7 +61,7 @@ def starting_histories(state: _Element) -> list[_Element]:
 
 
 def rewrite_as_succeeded(history: _Element, task: str) -> None:
-    """Reduce a resource history to a single successful `task` operation."""
+    """Replace a resource's operation history with one successful entry for the given action."""
     id = history.get("id")
     for entry in list(history):
         if entry.get("id") == f"{id}_last_0":
@@ -72,7 +75,7 @@ def rewrite_as_succeeded(history: _Element, task: str) -> None:
 
 
 def find_failed_over(cib: _Element, node_id: int) -> list[str]:
-    """Return the resources that may have failed over early from this node and are active on another member."""
+    """Return the resources of a lost node that may have failed over before fencing and are active elsewhere."""
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
     elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}
     return [id for id in find_early_failover_candidates(cib) if id in elsewhere] if elsewhere else []

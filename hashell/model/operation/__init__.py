@@ -76,7 +76,7 @@ class Operation:
 
     @property
     def key(self) -> str:
-        """The operation's key: `web_monitor_10000`."""
+        """The operation key in the form RESOURCE_ACTION_INTERVAL, such as `web_monitor_10000`."""
         return f"{self.resource}_{self.action}_{self.interval_ms}"
 
     @property
@@ -94,7 +94,10 @@ class Operation:
 
     @property
     def outcome(self) -> str:
-        """`ok`, `failed` or `cancelled`. Unlike in `failed`, a probe is ok whichever role it finds."""
+        """The operation's result as `ok`, `failed` or `cancelled`.
+
+        A probe is `ok` if it finds the resource running, stopped or promoted, even if that was not expected.
+        """
         if self.result.status == ExecStatus.CANCELLED:
             return "cancelled"
         is_probe = self.action == "monitor" and not self.interval_ms and self.result.status == ExecStatus.DONE

@@ -1,4 +1,4 @@
-"""The evidence of failed operations in the CIB, where every node can read it and ACLs apply.
+"""Storage of failed operations' output in the CIB, where every node can read it and ACLs apply.
 
 A failure's `lrm_rsc_op` carries an excerpt of the output. Fencing erases a node's operation history, so failures that
 cause fencing are also copied to `/cib/status/failure_records`, which schedulers ignore.
@@ -64,7 +64,7 @@ def read_failure(entry: etree._Element, node: str) -> Event:
 
 
 def describe_result(op: Operation, node: str) -> Event:
-    """Return the event for the result of an operation."""
+    """Convert the result of a resource operation to a cluster event."""
     return EventId.OPERATION_RESULT.create(
         resource=op.resource,
         action=op.action,
@@ -88,12 +88,15 @@ def find_new_failures(diff: etree._Element) -> Iterator[tuple[str, etree._Elemen
 
 
 def causes_fencing(op: Operation) -> bool:
-    """Check whether a cluster with fencing enabled fences the node for this result."""
+    """Return whether an operation's result gets its node fenced, provided that fencing is enabled."""
     return op.failed and op.parameters.get("CRM_meta_on_fail", "fence" if op.action == "stop" else "") == "fence"
 
 
 def build_record(op: Operation, previous: Operation | None, node: str, now: float) -> etree._Element:
-    """Return the status update that preserves a failure, and the `previous` one if that has triggered the operation."""
+    """Build the CIB status entry that keeps a failed operation on record after its node is fenced.
+
+    The preceding operation is included if it is a recent failure, which will have triggered this one.
+    """
     records = etree.Element("failure_records")
     kept = etree.SubElement(records, "failure_record", id=f"{node}-{op.key}-{int(now)}", node=node, time=str(int(now)))
     # An ACL that refers to the resource by id selects this element too.
@@ -107,7 +110,10 @@ def build_record(op: Operation, previous: Operation | None, node: str, now: floa
 
 
 def read_records(cib: etree._Element, node: str) -> Iterator[tuple[int, list[Event]]]:
-    """Yield the time and the failures of each readable record of a node. The last failure called for fencing."""
+    """Yield (time, failure events) for each saved record of the failures that led to fencing a node.
+
+    The last event of a record is the one that required fencing. Records without readable failures are skipped.
+    """
     for kept in cib.iterfind("status/failure_records/failure_record"):
         if kept.get("node") == node and (failures := [read_failure(entry, node) for entry in kept.iter("failed_op")]):
             yield integer_of(kept, "time"), failures

@@ -44,7 +44,7 @@ class AgentTraits:
 
     @classmethod
     def of(cls, metadata: etree._Element | None) -> AgentTraits:
-        """Extract the traits from agent metadata, which may be None.
+        """Extract the details needed for operation digests from an agent's metadata, which may be None.
 
         If no parameter is marked private, `passwd` and `password` are treated as private.
         """
@@ -94,7 +94,7 @@ def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_i
 
 
 def identify_run(entry: etree._Element | dict[str, str]) -> str:
-    """Return a key that distinguishes the successive results in one `lrm_rsc_op`."""
+    """Return a key that identifies one run of an operation, since later runs reuse its `lrm_rsc_op` entry."""
     return f"{entry.get('call-id', '')}:{entry.get('last-rc-change', '')}"
 
 

@@ -34,7 +34,10 @@ _MARKED = etree.XPath(
 
 
 class UnfinishedOperation(NamedTuple):
-    """An operation in progress at a join. `resource` is the id in the history, and `record` its last entry."""
+    """A resource operation that was still running when its node joined the DC.
+
+    `resource` is the id in the operation history, and `record` its last entry there.
+    """
 
     node: str
     resource: str
@@ -52,7 +55,7 @@ class UnfinishedOperation(NamedTuple):
 
     @property
     def counts_as_down(self) -> bool:
-        """Whether the resource is reported as stopped because the lease blocks it.
+        """Whether a resource that is still stopping is reported as stopped, because the fencing lease blocks it.
 
         It may already run elsewhere, and only its own node waits for the stop.
         """
@@ -60,7 +63,7 @@ class UnfinishedOperation(NamedTuple):
 
 
 def mark_in_progress(history: _Element, task: str) -> None:
-    """Mark `task` as in progress in an `<lrm_resource>` that is reported at a join."""
+    """Mark an action as still running in the resource history that a node reports when it joins the DC."""
     if (last := find_last_entry(history)) is not None:
         last.set(IN_PROGRESS, task)
 
@@ -71,7 +74,10 @@ def find_last_entry(history: _Element) -> _Element | None:
 
 
 def find_unfinished_operations(cib: _Element) -> list[UnfinishedOperation]:
-    """Return the marked operations of nodes whose controller is online; other nodes will report no result."""
+    """Return the operations that the CIB marks as still running since their node joined the DC.
+
+    Nodes whose controller is offline are skipped, because they will report no result.
+    """
     found = []
     for record in cast("list[_Element]", _MARKED(cib)):
         history, state = record.iterancestors("lrm_resource", "node_state")
@@ -81,14 +87,17 @@ def find_unfinished_operations(cib: _Element) -> list[UnfinishedOperation]:
 
 
 def has_ended(marked: _Element, task: str) -> bool:
-    """Return whether a marked migration has finished. Its result is a separate entry, so the mark remains."""
+    """Return whether a live migration that the history marks as in progress has since finished.
+
+    Its result is a separate history entry, so the mark remains.
+    """
     records = next(marked.iterancestors()).iterchildren("lrm_rsc_op")
     calls = (integer_of(record, "call-id", -1) for record in records if record.get("operation") == task)
     return task == "migrate_to" and max(calls, default=-1) > integer_of(marked, "call-id", -1)
 
 
 def find_stops_delaying_join(cib: _Element, node: str) -> tuple[str, ...]:
-    """Return the lease-blocked resources whose unfinished stops delay a node's join."""
+    """Return the resources, blocked by the fencing lease, that must finish stopping before a node joins."""
     return tuple(one.resource for one in find_unfinished_operations(cib) if one.node == node and one.counts_as_down)
 
 

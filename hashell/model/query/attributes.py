@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class Setting(NamedTuple):
-    """One configured value."""
+    """One configured value of an attribute, with the XML element and the object that define it."""
 
     value: str
     source: _Element  #: the `nvpair`, or the element that has the value as an XML attribute
@@ -25,7 +25,7 @@ Settings = dict[str, list[Setting]]
 
 
 class Attributes(Mapping[str, str]):
-    """Maps each name to the value with the highest precedence.
+    """A mapping from attribute name to its effective value: the configured one with the highest precedence.
 
     A rule that could not be evaluated counts as satisfied. Safety decisions use `possible` instead.
     """
@@ -51,11 +51,11 @@ class Attributes(Mapping[str, str]):
         return default if value is None else value
 
     def settings(self, name: str) -> list[Setting]:
-        """Return all settings of a name, including overridden ones, highest precedence first."""
+        """Return all configured values of an attribute, including overridden ones, highest precedence first."""
         return self._settings.get(name, [])
 
     def possible(self, name: str) -> list[str]:
-        """Return each value that the name can have, whatever the result of unevaluated rules."""
+        """Return every value that an attribute could take, depending on rules that could not be evaluated."""
         values = []
         for setting in self.settings(name):
             values.append(setting.value)
@@ -64,11 +64,11 @@ class Attributes(Mapping[str, str]):
         return values
 
     def unconditional(self, name: str) -> str | None:
-        """Return the value that applies when no unevaluated rule is satisfied."""
+        """Return an attribute's value, assuming that all rules which could not be evaluated are false."""
         return next((setting.value for setting in self.settings(name) if not setting.conditional), None)
 
     def conditional_names(self) -> list[str]:
-        """Return the names that have a setting under an unevaluated rule."""
+        """Return the names of attributes with a value that depends on a rule which could not be evaluated."""
         return [name for name, settings in self._settings.items() if any(each.conditional for each in settings)]
 
     def source(self, name: str) -> _Element | None:

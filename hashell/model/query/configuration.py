@@ -25,10 +25,10 @@ _IDENTITY = frozenset({"id", "class", "provider", "type", "template", "descripti
 
 
 class CibQuery:
-    """Answers questions about the CIB that contains `element`, or about a section that was fetched on its own.
+    """A read-only view of a CIB that resolves templates, references, inheritance and defaults.
 
-    Creating a query costs nothing, and it stays valid when the CIB is edited. Reuse one in loops: it indexes the
-    targets of references on first use.
+    It accepts any element of a CIB, or a section that was fetched on its own. Creating a query costs nothing, and it
+    stays valid when the CIB is edited. Reuse one in loops: it indexes the targets of references on first use.
 
     With `now`, rules are evaluated as the scheduler does. Without it, values under rules on dates or on the attributes
     of an unspecified node are conditional: see `Attributes`.
@@ -87,12 +87,15 @@ class CibQuery:
         return element.tag == "primitive" and self.agent(element).is_fencing
 
     def attributes(self, owner: _Element, tag: str) -> Attributes:
-        """Return the values in the `tag` sets of any element and its template, without parents and defaults."""
+        """Return one kind of attributes, such as meta attributes, set on an element or its template.
+
+        Values from parent resources and defaults are excluded.
+        """
         agent = self.agent(owner) if tag == "meta_attributes" else None
         return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
 
     def own_names(self, owner: _Element, tag: str) -> list[str]:
-        """Return the names in the element's own and referenced `tag` sets, whether or not they take effect."""
+        """Return the attribute names in an element's own and referenced sets of one kind, even if not in effect."""
         pairs = (pair for block in self.children(owner, tag) for pair in block.iterchildren("nvpair"))
         named = (pair if pair.get("name") else self.resolve(pair) for pair in pairs)
         return [pair.get("name", "") for pair in named if pair is not None]

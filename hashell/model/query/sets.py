@@ -19,7 +19,10 @@ _FIRST_OPTION_SET = "cib-bootstrap-options"
 
 
 class SetReader:
-    """Reads the sets with one tag. The keyword arguments are the facts that their rules can test."""
+    """Reads attribute sets of one kind, such as `meta_attributes`, applying their scores and rules.
+
+    Rules are evaluated against the given time, agent, operation and node attributes.
+    """
 
     def __init__(
         self,
@@ -36,9 +39,9 @@ class SetReader:
         self.has_removed = False  #: whether a `#default` value was applied
 
     def read(self, owners: Iterable[_Element], settings: Settings) -> Settings:
-        """Add the owners' values to `settings`, below those already there, and return `settings`.
+        """Add the attribute values of the given elements to `settings`, at lower precedence, and return it.
 
-        The owners' sets are ranked together: by score, and the later one first among equal scores.
+        The elements' sets are ranked together: by score, and the later one first among equal scores.
         """
         sets = [(block, owner) for owner in owners for block in self._references.children(owner, self._tag)]
         if len(sets) > 1:

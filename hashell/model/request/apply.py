@@ -106,14 +106,20 @@ class CibRequest:
 
     @property
     def commands(self) -> list[etree._Element] | None:
-        """The commands in a transaction, whatever their tags; None if this is not a valid transaction request."""
+        """The sub-request elements of a CIB transaction, or None if this is not a valid transaction request.
+
+        Every child counts, whatever its tag.
+        """
         data = self.data
         if self.op != "cib_commit_transact" or data is None or data.tag != "cib_transaction":
             return None
         return list(data.iterchildren(etree.Element))
 
     def part(self, command: etree._Element) -> CibRequest | None:
-        """Parse a transaction's command with this client's identity; None if it is not allowed in a transaction."""
+        """Parse one sub-request of a CIB transaction, or return None if transactions do not allow it.
+
+        It inherits the client identity of this request.
+        """
         part = CibRequest.of(command)
         kind = operation_kind(part.op)
         if kind is None or not kind.transaction or command.get("cib_host") is not None:

@@ -33,7 +33,7 @@ Result = tuple[int, etree._Element | None]
 
 
 def extract_section(data: etree._Element | None, section: str | None) -> etree._Element | None:
-    """Return the payload, or its named section if it is a whole `<cib>`. Return None if that section is missing."""
+    """Return a request's XML payload or, if that is a whole `<cib>`, the requested section (None if absent)."""
     if data is None or data.tag != "cib" or section_path(section) in (None, "/cib"):
         return data
     return find_section(data, section)
@@ -75,7 +75,7 @@ def _query_xpath(cib: etree._Element, expression: str, options: CallOption) -> R
 
 
 def modify(cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None) -> Result:
-    """Merge the payload into the first element of the section with its name and id."""
+    """Merge a request's XML payload into the first element of a CIB section that has the same tag and id."""
     if options & CallOption.XPATH:
         return _modify_xpath(cib, section or "", options, data)
     payload = extract_section(data, section)
@@ -116,7 +116,10 @@ def matches_of(cib: etree._Element, path: str) -> list[etree._Element]:
 
 
 def find_like(where: etree._Element, payload: etree._Element) -> etree._Element | None:
-    """Return the first element in or below `where` with the payload's tag and id (or likewise without an id)."""
+    """Return the first element in a subtree with the same tag and id as the request's payload, or None.
+
+    A payload without an id matches only elements without one.
+    """
     wanted = payload.get("id")
     return next((node for node in where.iter(payload.tag) if node.get("id") == wanted), None)
 
@@ -246,7 +249,7 @@ def remove(element: etree._Element) -> None:
 
 @dataclass(frozen=True, slots=True)
 class ReplaceResult:
-    """The result of `replace`: the resulting tree `root`, and the path `touched` of the replaced element.
+    """The result of a CIB replace operation: the new tree and the path of the replaced element.
 
     A replacement counts as a change of its section even if the new element equals the old one.
     """
@@ -309,7 +312,10 @@ def _find_replace_target(where: etree._Element, payload: etree._Element) -> etre
 
 
 def erase(cib: etree._Element) -> etree._Element:
-    """Return an empty CIB with the next admin_epoch and the other root attributes, except an unknown schema."""
+    """Return an empty CIB that keeps the old root attributes, with admin_epoch incremented.
+
+    An unknown `validate-with` schema is not kept.
+    """
     fresh = empty_cib()
     for name, value in attributes(cib).items():
         if name != "validate-with" or value == "none" or schema_rank(value) >= 0:

@@ -82,7 +82,7 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
 
 
 class _PathUpdate:
-    """The undo log of a single-path update: the previous attributes of changed elements, and the added element."""
+    """The undo log of an in-place status update: the previous attribute values, and the element added."""
 
     def __init__(self) -> None:
         self._changed: list[tuple[etree._Element, etree._Element]] = []
@@ -133,7 +133,7 @@ class _PathUpdate:
 
 
 def _parts(request: CibRequest) -> list[CibRequest] | None:
-    """Return the request, or a transaction's commands, as a list; None unless all are modify or delete."""
+    """Split a CIB request into its individual operations; return None unless all are modify or delete."""
     if request.op in ("cib_modify", "cib_delete"):
         return [request] if request.data is not None or request.options & CallOption.XPATH else None
     parts = []
@@ -192,7 +192,10 @@ class _StatusUpdate:
         self._effective = False
 
     def carry_out(self, part: CibRequest) -> int | None:
-        """Execute one command and return its code, or None if earlier commands made the fast path inapplicable."""
+        """Apply one CIB operation to the status section in place, and return its result code.
+
+        Returns None if earlier operations of the transaction rule out an in-place update.
+        """
         scopes = _scopes(self._cib, self._status, part)
         if scopes is None:
             return None

@@ -328,7 +328,10 @@ def _check_ids(configuration: etree._Element) -> Iterator[CibProblem]:
 
 
 def _is_free_text(element: etree._Element, name: str) -> bool:
-    """Return whether an attribute is not a reference: names such as `rsc` are references only in constraints."""
+    """Return whether an XML attribute holds arbitrary text rather than an id or a reference to one.
+
+    Names such as `rsc` are references only in constraints.
+    """
     return name not in ("id", "id-ref", "template") and not element.tag.startswith("rsc_")
 
 

@@ -39,7 +39,7 @@ def is_undecodable(char: str) -> bool:
 
 
 def find_suspects(text: str) -> Iterator[tuple[int, str]]:
-    """Yield each curly quote, invisible character, control character and undecodable byte, after its offset."""
+    """Yield (offset, character) for each curly quote, invisible or control character and undecodable byte."""
     for found in _NOT_PLAIN.finditer(text):
         char = found[0]
         if char in CURLY_QUOTES or char in _FILLERS or not char.isprintable():
@@ -47,7 +47,10 @@ def find_suspects(text: str) -> Iterator[tuple[int, str]]:
 
 
 def diagnose_character(char: str, place: Place, *, refuse: bool = True) -> InvalidCharacter:
-    """Return the error, or the warning, that names a character."""
+    """Return a diagnostic that identifies an invalid or suspicious input character and how to fix it.
+
+    It is an error if `refuse` is true, else a warning.
+    """
     import unicodedata  # only needed for errors
 
     if is_undecodable(char):
@@ -63,7 +66,7 @@ def diagnose_character(char: str, place: Place, *, refuse: bool = True) -> Inval
 
 
 def check_lines(text: str, file: str, *, refuse: bool = True) -> Iterator[InvalidCharacter]:
-    """Yield a diagnostic for the first suspect character of each line that is not a `#` comment."""
+    """Yield a diagnostic for the first curly quote or unprintable character of each non-comment line."""
     for number, line in enumerate(text.split("\n"), 1):
         if not line.lstrip().startswith("#") and (found := next(find_suspects(line), None)):
             yield diagnose_character(found[1], Place(file=file, line=number, column=found[0] + 1), refuse=refuse)

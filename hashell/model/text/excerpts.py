@@ -24,9 +24,10 @@ _LABEL = r"^(?:ocf-exit-reason|ERROR): ?"
 
 
 def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
-    """Return the last distinct lines within MAX_LINES and MAX_LENGTH; errors take precedence, routine lines yield.
+    """Return a short excerpt of a program's output, preferring error lines, then the most recent lines.
 
-    `redact` is applied to each line before it is shortened, because half a secret is no longer recognizable.
+    Duplicates are dropped, and routine log lines rank last. The limits are MAX_LINES and MAX_LENGTH. `redact` is
+    applied to each line before it is shortened, because half a secret is no longer recognizable.
     """
     tail = output.splitlines()[-_SCANNED_LINES:]
     cleaned = (
@@ -46,9 +47,10 @@ def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
 
 
 def summarize(reason: str, excerpt: str) -> str:
-    """Return an exit reason with up to two lines of the excerpt that add to it, as one line.
+    """Summarize a failure in one line: the agent's exit reason, plus up to two relevant lines of output.
 
-    The first error is usually the cause and later ones its effects. Tools that a script calls print no level at all.
+    The first error is usually the cause and later ones its effects. Tools that a script calls print no log level at
+    all.
     """
     lines = [line for line in excerpt.splitlines() if not _is_routine(line) and not _repeats(line, reason)]
     errors = [line for line in lines if re.search(_ERROR, line)]
@@ -59,7 +61,7 @@ def summarize(reason: str, excerpt: str) -> str:
 
 
 def find_further_lines(summary: str, excerpt: str) -> tuple[str, ...]:
-    """Return the lines of an excerpt, or none if the summary already quotes them all."""
+    """Return the output lines to show below a failure summary: all, or none if it already quotes them all."""
     lines = tuple(excerpt.splitlines())
     return () if all(_strip_label(line) in summary for line in lines) else lines
 

@@ -43,7 +43,10 @@ _SIGNS = 10
 
 
 def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
-    """Check the declared size of compressed text before decompressing it. Raises ForeignTextError."""
+    """Raise UntrustedXmlError if compressed XML declares an excessive size or compression ratio.
+
+    Call it before decompressing.
+    """
     if size > limits.size:
         raise UntrustedXmlError(f"XML of {size} bytes exceeds the limit of {limits.size}")
     if size > limits.unpacked and size > packed * limits.expansion:
@@ -51,7 +54,7 @@ def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
 
 
 def parse_untrusted(data: bytes, limits: TextLimits) -> etree._Element:
-    """Parse an untrusted XML document within the limits. Raises ForeignTextError or lxml.etree.XMLSyntaxError."""
+    """Parse untrusted XML within size limits. Raises UntrustedXmlError or lxml.etree.XMLSyntaxError."""
     if len(data) > limits.size:
         raise UntrustedXmlError(f"XML of {len(data)} bytes exceeds the limit of {limits.size}")
     # This also rejects these strings inside comments, which is acceptable.

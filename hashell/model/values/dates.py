@@ -159,7 +159,10 @@ UNITS = ("years", "months", "weeks", "days", "hours", "minutes", "seconds")
 
 
 def add_units(start: DateTime, get: Callable[[str], str | None]) -> DateTime | None:
-    """Add `get(unit)` of each unit to `start`, in the order of UNITS. Return None if an amount is invalid."""
+    """Add a duration to a date, one unit at a time. Return None if an amount is invalid.
+
+    The `get` callback returns the amount for each unit, in the order of UNITS.
+    """
     result = start
     for unit in UNITS:
         text = get(unit)

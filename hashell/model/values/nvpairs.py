@@ -18,9 +18,9 @@ Block = tuple["_Element | None", list[tuple[str, str]]]
 
 
 def sorted_blocks(parent: _Element, tag: str, always_first: str | None = None) -> list[Block]:
-    """Return the `tag` blocks of `parent` in order of precedence.
+    """Return an element's attribute sets of one kind, such as `meta_attributes`, in order of precedence.
 
-    The highest score comes first; among equal scores, the last block in the document.
+    The highest score comes first; among equal scores, the last set in the document.
     """
     blocks = [block for element in parent.iterchildren(tag) if (block := resolve(element)) is not None]
     blocks.reverse()
@@ -49,7 +49,10 @@ def block_pairs(block: _Element) -> list[tuple[str, str]]:
 
 
 def apply_blocks(blocks: list[Block], context: Context, table: dict[str, str]) -> None:
-    """Add the pairs of all satisfied blocks to the table; names already there are kept, `#default` removes one."""
+    """Copy the values of the attribute sets whose rules are satisfied into a dictionary.
+
+    Existing entries are kept, but the value `#default` removes one.
+    """
     for rule, pairs in blocks:
         if rule is not None and not evaluate(rule, context):
             continue
@@ -63,5 +66,5 @@ def apply_blocks(blocks: list[Block], context: Context, table: dict[str, str]) -
 def expand(
     parent: _Element, tag: str, context: Context, table: dict[str, str], always_first: str | None = None
 ) -> None:
-    """Add the effective values of `parent`'s `tag` blocks to `table`, without overwriting existing names."""
+    """Add an element's effective attributes of one kind to a dictionary, keeping existing entries."""
     apply_blocks(sorted_blocks(parent, tag, always_first), context, table)

@@ -43,7 +43,7 @@ _NOT_RUNNING = OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE)
 
 @dataclass(frozen=True, slots=True)
 class _View:
-    """The interface for an address, its desired assignment, and its current one if any."""
+    """A virtual IP's network interface, with its desired and its current address settings."""
 
     card: NetworkInterface
     wanted: AssignedAddress
@@ -165,7 +165,7 @@ def _add_address(wanted: AddressRequest) -> _View | None:
 
 
 def _undo_add(view: _View | None, wanted: AddressRequest) -> None:
-    """Undo `_add_address`."""
+    """Roll back the addition of a virtual IP to its interface."""
     if view is None or view.there:
         return
     try:

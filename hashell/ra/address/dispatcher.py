@@ -1,4 +1,4 @@
-"""Dispatch of virtual IP actions: notify the lease guard, then run in-process or through the agent."""
+"""Dispatch of virtual IP actions: update the fencing lease, then run in-process or through the agent."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _STANDS_IN_FOR = "IPaddr2"
 
 
 class AddressDispatcher:
-    """Routes an executor's virtual IP actions through the lease guard and the in-process fast path."""
+    """Runs virtual IP actions, in-process where possible, and registers the IPs with the fencing lease."""
 
     def __init__(self, guard: AddressGuard) -> None:
         self._guard = guard
@@ -72,10 +72,10 @@ class AddressDispatcher:
         return result
 
     async def _notify_guard(self, job: AgentJob, about: Target) -> None:
-        """Report a successful stop or monitor to the guard.
+        """Update the fencing lease's list of virtual IPs after a successful stop or monitor.
 
-        A probe may find an address that predates the guard, and a recurring monitor one that the guard dropped while no
-        resource had it.
+        A probe may find an address that was added before tracking began, and a recurring monitor one that was dropped
+        from the list while no resource had it.
         """
         address = str(about.address)
         with suppress(TimeoutError):  # the call still completes, ahead of later ones

@@ -18,18 +18,22 @@ class AddressGuard(Protocol):
     """Tracks virtual IPs for the fencing lease. All methods except `knows` and `is_silenced` may block."""
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
-        """Put an address under the lease before each start, even if it is already assigned. Raises NotCovered.
+        """Register a virtual IP with the fencing lease before each start, even if it is already assigned.
 
-        `card` is the interface, or '' if no local network contains the address. `ordered_at` is ORDERED_AT, or 0.
+        `card` is the interface, or '' if no local network contains the address. `ordered_at` is when the start was
+        requested, in nanoseconds of CLOCK_BOOTTIME, or 0. Raises NotCovered.
         """
         ...
 
     def found(self, address: str, card: str, resource: str) -> None:
-        """Register an active address found by a probe, or an untracked one found by a recurring monitor."""
+        """Register an already active virtual IP with the fencing lease.
+
+        Called when a probe finds the address, or a recurring monitor finds one that is not tracked.
+        """
         ...
 
     def knows(self, address: str) -> bool:
-        """Return whether the address was started or found, and has not been stopped or forgotten since."""
+        """Return whether a virtual IP is currently registered with the fencing lease."""
         ...
 
     def is_silenced(self, address: str) -> bool:
@@ -37,5 +41,5 @@ class AddressGuard(Protocol):
         ...
 
     def uncover(self, address: str) -> None:
-        """Release an address from the lease after each stop."""
+        """Unregister a virtual IP from the fencing lease after its resource stops."""
         ...

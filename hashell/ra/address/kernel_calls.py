@@ -25,7 +25,11 @@ class KernelCalls:
         self._thread.shutdown(wait=False)
 
     async def do(self, work: Callable[[], _T], undo: Callable[[_T], object] | None = None) -> _T:
-        """Run `work` and return its result. On cancellation, skip it or, if it has begun, pass its result to `undo`."""
+        """Run a blocking function on the worker thread and return its result.
+
+        If the caller is cancelled, the function is skipped or, if it has begun, its result is passed to the `undo`
+        callback.
+        """
         call = self._thread.submit(work)
         try:
             return await asyncio.wrap_future(call)
@@ -35,9 +39,9 @@ class KernelCalls:
             raise
 
     def begin(self, work: Callable[[], object]) -> Future[object]:
-        """Queue `work` without waiting. It runs even if the caller is cancelled."""
+        """Queue a function on the worker thread without waiting. It runs even if the caller is cancelled."""
         return self._thread.submit(work)
 
     async def finish(self, work: Callable[[], object]) -> None:
-        """Queue `work` and wait for it. It runs even if the caller is cancelled."""
+        """Run a function on the worker thread and wait for it. It runs even if the caller is cancelled."""
         await asyncio.shield(asyncio.wrap_future(self.begin(work)))

@@ -162,7 +162,10 @@ class Netlink:
             pass
 
     def dump(self, kind: int, body: bytes, most: int = 0) -> list[tuple[int, bytes]]:
-        """Return a consistent dump. Raises OSError if `most` is set and the dump has more entries."""
+        """Return a consistent netlink dump of a kernel table, such as the addresses or routes.
+
+        Raises OSError if it has more entries than the optional limit `most`.
+        """
         for _ in range(_TRIES - 1):
             with suppress(BlockingIOError):
                 return self._dump_once(kind, body, most)

@@ -14,7 +14,10 @@ from hashell.ra.address.parameters import AddressRequest
 
 
 def best_routes(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> list[Route]:
-    """Return the most specific routes that contain the address's whole prefix, on interface `card` (0: any)."""
+    """Return the most specific routes that contain a virtual IP's whole subnet.
+
+    card: the index of the interface to search, or 0 for all.
+    """
     longest = prefix or address.max_prefixlen
     found = [r for r in routes if address in r.to and r.to.prefixlen <= longest and card in (0, r.card)]
     closest = max((route.to.prefixlen for route in found), default=0)
@@ -24,9 +27,10 @@ def best_routes(address: Address, prefix: int, card: int, routes: Iterable[Route
 def choose_assignment(
     wanted: AddressRequest, card: NetworkInterface | None, routes: Iterable[Route], present: Iterable[AssignedAddress]
 ) -> AssignedAddress | None:
-    """Return the address assignment to make, or None if it is ambiguous and the agent must decide.
+    """Choose a virtual IP's interface, prefix and broadcast address; None if the agent must decide.
 
-    `card` is the requested interface; `present` are the addresses of all interfaces.
+    That is the case when the choice is ambiguous. `card` is the requested interface; `present` are the addresses of all
+    interfaces.
     """
     address = wanted.address
     networks = best_routes(address, wanted.prefix, card.index if card else 0, routes)

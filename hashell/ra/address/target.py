@@ -38,7 +38,10 @@ def find_target(job: AgentJob) -> Target | None:
 
 
 def interface_for(wanted: Target, routes: Iterable[Route], name: Callable[[int], str]) -> str:
-    """Return the address's interface name, or '' if no local network contains it, so that no agent can start it."""
+    """Return the name of the network interface for a virtual IP.
+
+    Returns '' if no local network contains the address, in which case no agent can start it.
+    """
     if wanted.card:
         return wanted.card
     networks = best_routes(wanted.address, 0, 0, routes)

@@ -55,7 +55,10 @@ def _describe_line(line: Line) -> dict[str, str]:
 
 
 def _describe_edge(edge: Edge, columns: Mapping[Box, int]) -> dict[str, Any]:
-    """Describe an edge by its points from left to right. If it is `reversed`, the dependent resource is on the left."""
+    """Return the JSON object for a dependency graph edge, with its points from left to right.
+
+    The key `reversed` is true if the dependent resource is on the left.
+    """
     ends = [edge.left, *(End(box, 0) for box in edge.way), edge.right]
     return {
         "points": [(columns[end.box], end.y) for end in ends],

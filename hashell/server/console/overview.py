@@ -79,7 +79,10 @@ def _rate_problem(problem: Problem) -> str:
 
 
 def _describe_problem(problem: Problem) -> dict[str, Any]:
-    """Describe a problem. If its advice refers to `why NAME` for the cause, `explain` is that name."""
+    """Return the JSON object that the web console shows for a cluster problem.
+
+    If the advice suggests the command `why NAME`, the key `explain` holds that name.
+    """
     advice = problem.text.removeprefix(problem.what).lstrip(":;,. ")
     commands = [command.split() for command in commands_in(advice) if not problem.notice]
     return {

@@ -38,7 +38,7 @@ def _build_overview(view: View) -> object:
 
 
 class _Document:
-    """A JSON document that is built once per view, however many browsers poll it."""
+    """A JSON endpoint whose response is cached until the user's view of the cluster changes."""
 
     def __init__(self, build: Callable[[View], object]) -> None:
         self._build = build

@@ -27,9 +27,10 @@ def build_timeline(events: Sequence[Event]) -> dict[str, Any]:
 
 
 def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
-    """Return whether an event follows a pause, is the first sign of trouble, or is a new and unrelated node loss.
+    """Return whether an event starts a new group of related events (an episode) in the timeline.
 
-    The offsets within an episode then show the time to recovery.
+    It does if it follows a pause, is the first sign of trouble, or is an unrelated node loss. The time offsets within
+    an episode then show the time to recovery.
     """
     if event.when - episode[-1].when > QUIET_SECONDS:
         return True

@@ -31,14 +31,17 @@ class Heartbeat:
 
 @dataclass
 class _Cursor:
-    """What one client has received. Clients have no queues, so a slow one uses no extra memory."""
+    """One client's position in the event stream.
+
+    Clients have no queues, so a slow one uses no extra memory.
+    """
 
     last_id: str
     wants_status: bool
     status: bytes = b""
 
     def advance(self, view: View) -> Iterator[bytes]:
-        """Yield the messages that bring the client up to `view`."""
+        """Yield the events and status update that the client has not received yet."""
         events = view.backlog.list_after(self.last_id) if self.last_id else []
         self.last_id = view.backlog.last_id
         if events is None:

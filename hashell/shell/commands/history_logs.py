@@ -55,7 +55,7 @@ def fetch_live_records(session: Session, nodes: Sequence[str] = ()) -> LiveRecor
 
 
 def cluster_source(session: Session) -> Source:
-    """Return the cluster as a source, ignoring any shadow CIB."""
+    """Return the location from which to read the cluster's CIB, ignoring any selected shadow CIB."""
     return find_source(session.base_environ())
 
 
@@ -95,7 +95,7 @@ def warn_of_gaps(session: Session, answers: list[FetchResult]) -> None:
 
 
 def note_session_only(session: Session) -> None:
-    """Note, after a single command, that history settings last only as long as the shell session."""
+    """Print a note that a history setting will be lost, if the shell exits after this one command."""
     if session.one_line:
         session.note("this setting is discarded when the command ends; to keep it, work at the prompt: hashell history")
 
@@ -222,7 +222,7 @@ def events(session: Session, words: list[str]) -> None:
 
 
 def _print_events(session: Session, words: list[str]) -> list[Event]:
-    """Print the events that `words` select, and return them."""
+    """Print and return the cluster events selected by the arguments of `history events`."""
     from hashell.status.history.cluster_events import merge_cluster_events
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
@@ -291,7 +291,10 @@ def resource(session: Session, words: list[str]) -> None:
 
 
 def _expand_failures(lines: list[LogLine]) -> Iterator[LogLine]:
-    """Show the output of each failure below the first of the nodes' reports, and drop their copies."""
+    """Yield the log lines with the agent's output added below each failed operation.
+
+    A failure that several nodes logged is shown only once.
+    """
     reporters: dict[tuple[str, ...], str] = {}
     for line in lines:
         failure = line.match(EventId.OPERATION_FAILED, EventId.FENCE_AGENT_FAILED)

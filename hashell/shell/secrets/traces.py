@@ -1,4 +1,4 @@
-"""Erasing a formerly plain value from the files that hashell keeps for the user on this host."""
+"""Erases a secret's plaintext value from the files that hashell keeps for the user on this host."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ class Exposure:
         return self.parameter in text and any(_unquote(value) in _unquote(text) for value in self.values if value)
 
     def redact(self, change: Change) -> Change | None:
-        """Rewrite a change as if the parameter had always been a secret; None if it must be discarded."""
+        """Replace the secret's plaintext in a rollback log entry, and return the entry.
+
+        Return None if the entry must be discarded, because it is now empty or still contains the value.
+        """
         pairs = [pair for side in (change.before, change.after) for pair in side.iterfind(".//nvpair[@value]")]
         pairs = [pair for pair in pairs if pair.get("name") == self.parameter]
         for pair in pairs:

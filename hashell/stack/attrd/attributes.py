@@ -49,7 +49,7 @@ class Attribute:
     written: tuple[str, ...] = ()  #: the nodes whose values the last write has set
 
     def list_departed_hosts(self) -> list[str]:
-        """Return the nodes that were part of the last write and have left since."""
+        """Return the nodes that have left since their value of this attribute was last written to the CIB."""
         return [host for host in self.written if self.value(host) is None]
 
     def value(self, host: str) -> Value | None:

@@ -18,7 +18,7 @@ from hashell.stack.wire.cib.messages import command, transaction
 
 
 class CibWrites:
-    """Writes the attributes in `table` while the CIB manager is connected."""
+    """Writes the attribute manager's in-memory node attributes to the CIB while connected to it."""
 
     def __init__(self, table: AttributeTable) -> None:
         self._table = table
@@ -32,7 +32,7 @@ class CibWrites:
         self._spared: dict[int, tuple[str, list[str]]] = {}  # node and retained names, by call id of the deletion
 
     def connected(self) -> list[Effect]:
-        """Reset the pending writes, which a reconnect loses, and resume any cleanup of stale values."""
+        """Handle a (re)connect to the CIB manager: forget pending writes and resume deleting stale values."""
         self._connected = True
         self._names.clear()
         for attribute in self._table:
@@ -67,9 +67,10 @@ class CibWrites:
         return [*asking, *build_change_alerts(attribute), write]
 
     def delete_stale_values(self, host: str, doubted: str = "") -> list[Effect]:
-        """Delete this node's values from the CIB if the table does not know them. Non-writers may do so too.
+        """Delete from the CIB this node's transient attributes that the attribute manager does not know.
 
-        Unset values are left to the writer, except that of the attribute `doubted`, which the writer has forgotten.
+        Any node may do this, not only the elected writer. Known but unset values are left to the writer, except for the
+        attribute named by `doubted`, which the writer has forgotten.
         """
         if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
             attribute.values.pop(host.lower(), None)
@@ -83,7 +84,7 @@ class CibWrites:
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def swept_too_much(self, number: int, rc: int) -> bool:
-        """Return whether this reply is for a cleanup that may have deleted a newly set value."""
+        """Return whether a just-completed deletion of stale attributes may have removed a newly set one."""
         host, spared = self._spared.pop(number, ("", []))
         if not host or rc == Rc.ENOTCONN:
             return False
@@ -113,7 +114,7 @@ class CibWrites:
         return names_in([output, *output]) if output is not None else []
 
     def take_placed(self, ids: Mapping[str, str]) -> list[Attribute]:
-        """Return the attributes with values that were skipped for lack of a node id that is now known."""
+        """Return the attributes whose CIB write was deferred for a missing node id that is now known."""
         placed = self._unplaced & ids.keys()
         self._unplaced -= placed
         return [attribute for attribute in self._table if placed & {host.lower() for host in attribute.values}]

@@ -121,9 +121,10 @@ class AttrdCore:
         return [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
-        """Have all attributes rewritten to the CIB, starting an election if this node's values were `wiped`.
+        """Have all node attributes rewritten to the CIB.
 
-        The protocol has no rewrite request, but an election's winner rewrites everything, in Pacemaker too.
+        If this node's values were erased there (`wiped`), start a writer election. The protocol has no rewrite request,
+        but an election's winner rewrites everything, in Pacemaker too.
         """
         busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
         return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
@@ -298,7 +299,7 @@ class AttrdCore:
         return effects + (self._write_later(attribute, now) if changed else [])
 
     def _store(self, attribute: Attribute, host: str, part: etree._Element) -> bool:
-        """Store a value in the table, and return whether it changed."""
+        """Store a node's attribute value in memory, and return whether it changed."""
         value = attribute.entry(host)
         node_id = part.get("attr_host_id") or self.members.get(host, "")
         value.node_id = node_id or value.node_id
@@ -380,7 +381,10 @@ class AttrdCore:
         return self.election.state is ElectionState.WON
 
     def _should_concede(self) -> bool:
-        """Return whether to concede the writer role: this daemon is exiting, or its node stops while another stays."""
+        """Return whether this node should let a peer win the election for writing attributes to the CIB.
+
+        It should if this daemon is exiting, or if its node is shutting down and another is not.
+        """
         others = [name for name in self.members if name.lower() != self.node.lower()]
         return self.stopping or (not self.table.stays(self.node) and any(map(self.table.stays, others)))
 
@@ -388,7 +392,10 @@ class AttrdCore:
         return self._apply_election_effects(self.election.start(now, self._cpu()), now)
 
     def _apply_election_effects(self, effects: Sequence[Effect], now: float) -> list[Effect]:
-        """Act on an election's outcome, and pass its other effects through."""
+        """Update this node's role after an attribute writer election, and return the I/O to perform.
+
+        The winner sends all attributes to its peers and writes them to the CIB. A challenge starts a new election.
+        """
         result: list[Effect] = []
         for effect in effects:
             if not isinstance(effect, ElectionOutcome):
@@ -437,7 +444,7 @@ class AttrdCore:
         return {**self._remotes, **self.known, **{name.lower(): ident for name, ident in self.members.items()}}
 
     def _write_placed(self) -> list[Effect]:
-        """Write the values that were skipped for lack of a node id that is now known."""
+        """Write to the CIB the attributes that were deferred for a missing node id that is now known."""
         effects: list[Effect] = []
         for attribute in self._writes.take_placed(self._ids()):
             if self._is_writer():

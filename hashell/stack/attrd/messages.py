@@ -51,7 +51,10 @@ def sync_response(attributes: list[Attribute]) -> etree._Element:
 
 
 def sync_response_without(attributes: list[Attribute], known: Container[tuple[str, str]]) -> etree._Element:
-    """Build a sync message with the set values whose (attribute, lower-case node name) is not in `known`."""
+    """Build a sync message with the attribute values that a peer lacks, omitting unset ones.
+
+    `known` holds the (attribute, lower-case node name) pairs to leave out.
+    """
     element = etree.Element("attrd_peer_sync", task="sync-response")
     for attribute in attributes:
         for host, value in attribute.values.items():
@@ -61,7 +64,10 @@ def sync_response_without(attributes: list[Attribute], known: Container[tuple[st
 
 
 def build_stale_value_notice(attribute: Attribute) -> etree._Element:
-    """Build a notice that the CIB may hold a stale value of the recipient. Pacemaker sees an empty sync message."""
+    """Build a message warning a peer that the CIB may hold a stale value of one of its attributes.
+
+    Pacemaker reads it as an empty sync message.
+    """
     return etree.Element("attrd_peer_sync", {"task": "sync-response", LEFTOVER: attribute.name})
 
 
@@ -84,7 +90,7 @@ def entry(attribute: Attribute, value: Value) -> etree._Element:
 
 
 def own_value(attribute: Attribute, host: str, node_id: str, text: str | None) -> etree._Element:
-    """Build the update that corrects a peer's value for this node."""
+    """Build an update with this node's own attribute value, to correct a peer's outdated copy."""
     element = entry(attribute, Value(host, text, node_id))
     element.tag = "op"
     element.set("task", "update")

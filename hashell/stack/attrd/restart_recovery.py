@@ -38,7 +38,10 @@ def leftovers_path(host: str, names: Iterable[str]) -> str:
 
 
 def recover_values(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:
-    """Add the node's values from the CIB to the table, keeping existing entries; return the affected attributes."""
+    """Load a node's attribute values from the CIB into memory, and return the affected attributes.
+
+    Values already in memory are kept.
+    """
     table.complete = table.resumed = True
     taken = []
     for kind in (INSTANCE, UTILIZATION):
@@ -57,7 +60,7 @@ def recover_values(table: AttributeTable, host: str, node_id: str, found: etree.
 
 
 def has_deleted(table: AttributeTable, host: str, found: etree._Element) -> bool:
-    """Return whether a value found in the CIB is unset in the table.
+    """Return whether the CIB still has a node attribute that is unset in the attribute manager.
 
     Deleting a value that no attribute manager knew does not count as a change, so it was never written.
     """

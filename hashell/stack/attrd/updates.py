@@ -13,9 +13,9 @@ from hashell.stack.attrd.attributes import AttributeTable, expand
 def expand_update(
     part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
 ) -> list[etree._Element]:
-    """Return one update per attribute that `part` names or matches, taking ownership of the element.
+    """Expand a client's update request into one update per attribute that it names or matches.
 
-    `node` is the default node, and `ids` maps lower-case node names to node ids.
+    Takes ownership of the element. `node` is the default node, and `ids` maps lower-case node names to node ids.
     """
     updates = _expand_pattern(part, table) if part.get("attr_regex") else [part]
     return [_resolve_node_and_value(update, table, node, ids) for update in updates]

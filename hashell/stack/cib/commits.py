@@ -1,6 +1,7 @@
-"""Holds back the reply to a change until no merge or power loss can undo it, and raises the term for that. Pure.
+"""Delays the reply to a CIB change until neither a partition merge nor a power loss can undo it.
 
-The change itself is applied and announced at once, so the cluster acts on it whatever the disks do.
+Where needed, it raises the term (`admin_epoch`) so that this CIB wins later merges. The change itself is applied and
+announced at once, so the cluster acts on it whatever the disks do. No I/O.
 """
 
 from __future__ import annotations
@@ -39,7 +40,10 @@ class HeldChange:
 
 @dataclass(slots=True)
 class _Poll:
-    """A request for receipts: for a change, or without one for the term after a node has left."""
+    """One round of asking all members which CIB they have stored, with their answers so far.
+
+    `change` is the client change to confirm, or None if the round is for raising `admin_epoch` after a node left.
+    """
 
     change: HeldChange | None
     age: float = 0.0
@@ -47,7 +51,10 @@ class _Poll:
 
 
 class Commits:
-    """The unacknowledged changes of one node's clients. `release(change)` returns the effects that send its reply."""
+    """Tracks local clients' CIB changes whose replies wait until enough nodes have stored them.
+
+    `release(change)` returns the effects that send a change's reply.
+    """
 
     def __init__(self, node: str, release: Callable[[HeldChange], list[Effect]]) -> None:
         self.partition = Partition()
@@ -62,9 +69,10 @@ class Commits:
     # -- membership ------------------------------------------------------------------------------------------
 
     def set_members(self, names: Sequence[str], current_term: int, now: float, *, may_lead_alone: bool) -> list[Effect]:
-        """Restart the collection of receipts after a membership change, which invalidates earlier ones.
+        """Record a new membership, and ask the members again to confirm the pending CIB changes.
 
-        `may_lead_alone`: a departure may raise the term even if no majority of the nodes remains.
+        Earlier confirmations are no longer valid. With `may_lead_alone`, a departure may raise `admin_epoch` even if no
+        majority of the nodes remains.
         """
         partition = self.partition
         self._run = self._run or f"{now:.3f}"
@@ -90,7 +98,7 @@ class Commits:
         return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
 
     def settle(self) -> None:
-        """Note that the membership has been stable since SETTLE_TIMER was set."""
+        """Mark the membership as stable, after it has stayed unchanged until SETTLE_TIMER expired."""
         partition = self.partition
         partition.is_settled = True
         if partition.is_quorate and not partition.has_majority and partition.reachable == len(partition.members):
@@ -99,7 +107,10 @@ class Commits:
             self._is_term_due = False
 
     def outrank_departed(self, cib: etree._Element) -> list[Effect]:
-        """Begin to raise the term if a node has left. Only the primary does so."""
+        """Start raising `admin_epoch` after a node left, so that this CIB wins when the node returns.
+
+        Only the primary CIB manager does so.
+        """
         partition = self.partition
         is_allowed = partition.has_authority and (partition.has_majority or self._may_lead_alone)
         is_running = any(poll.change is None for poll in self._polls.values())
@@ -112,11 +123,11 @@ class Commits:
     # -- changes ---------------------------------------------------------------------------------------------
 
     def hold(self, change: HeldChange) -> list[Effect]:
-        """Ask the members for receipts, and release the reply when they allow it."""
+        """Delay the reply to a CIB change, and ask the members to confirm that they have stored it."""
         return self._ask(_Poll(change))
 
     def recheck(self, cib: etree._Element) -> list[Effect]:
-        """Fail the held changes that a peer's CIB, which has replaced the local one, does not have."""
+        """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
         effects: list[Effect] = []
         for label, poll in list(self._polls.items()):
             if poll.change is not None and not changes.is_in_effect(poll.change.patch, cib):
@@ -124,14 +135,14 @@ class Commits:
         return effects + self._repeat_all()
 
     def receive(self, sender: str, label: str, receipt: receipts.Receipt) -> list[Effect]:
-        """Count a member's receipt."""
+        """Record a member's report of which CIB it has stored."""
         if label not in self._polls or sender not in self.partition.members:
             return []
         self._polls[label].answers[sender] = receipt
         return self._decide(label)
 
     def tick(self) -> list[Effect]:
-        """Expire overdue changes, and ask again where copies differed."""
+        """Time out overdue unacknowledged CIB changes, and poll the members again if their CIBs differed."""
         effects: list[Effect] = []
         for label, poll in list(self._polls.items()):
             poll.age += _TICK_SECONDS

@@ -254,9 +254,10 @@ class CibCore:
         return effects + self._commits.set_members(names, version.admin_epoch, now, may_lead_alone=may_lead_alone)
 
     def _may_lead_alone(self) -> bool:
-        """Whether this copy should outrank those of departing members even if no majority remains.
+        """Return whether `admin_epoch` may be raised after nodes leave, even if no majority remains.
 
-        Only tickets need that: a restarted node has lost them. A legacy node could never catch up with the term.
+        Only tickets need that: a restarted node has lost them. It is ruled out with Pacemaker or older hashell peers,
+        which could never catch up with the new value.
         """
         has_tickets = self.document.find("status/tickets/*") is not None
         return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
@@ -266,7 +267,10 @@ class CibCore:
         return self._commits.set_quorum(reachable, configured, is_quorate=is_quorate)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
-        """Dispatch a process group message by the rules of section 2.3, taking ownership of `element`."""
+        """Dispatch a message from a CIB manager in the cluster, taking ownership of the XML element.
+
+        The rules are in docs/reference/daemons.md 2.3.
+        """
         element.set("src", sender)
         op = element.get("cib_op", "")
         kind = operation_kind(op)
@@ -300,7 +304,7 @@ class CibCore:
     def _process_peer(
         self, sender: str, kind: OperationKind, element: etree._Element, delegated: str | None, now: float
     ) -> list[Effect]:
-        """Execute a request from the group, and reply to the local client or to the peer that addressed us (step 8)."""
+        """Execute a CIB request received over the cluster network, and reply to its client or peer if needed."""
         host = element.get("cib_host")
         op = element.get("cib_op", "")
         if host is not None and not self._is_us(host):
@@ -480,7 +484,7 @@ class CibCore:
     # -- durability ------------------------------------------------------------------------------------------
 
     def disk_written(self, serial: int, error: str = "") -> list[Effect]:
-        """Handle the result of the WriteDisk with this serial number, which covers all earlier ones."""
+        """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
         return self._issuer.finish_write(serial, error)
 
     def _write(self) -> WriteDisk:
@@ -489,7 +493,10 @@ class CibCore:
     def _answer_change(
         self, element: etree._Element, request: CibRequest, outcome: CibOutcome, before: CibVersion
     ) -> list[Effect]:
-        """Reply to a local client, or hold the reply if a user has changed the configuration or a ticket."""
+        """Reply to a local client's CIB change.
+
+        For a user's change to the configuration or a ticket, the reply waits until the change is safely replicated.
+        """
         reply = messages.reply(element, outcome.rc, outcome.output)
         is_exempt = request.is_update or element.get("cib_host") or element.get("cib_clientname") in _FAILOVER_CLIENTS
         if outcome.patch is not None and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
@@ -518,7 +525,10 @@ class CibCore:
         return self._commits.outrank_departed(self.document) if self.primary and not self.stopping else []
 
     def _follow_term(self, element: etree._Element, before: CibVersion, after: CibVersion) -> list[Effect]:
-        """Record whether an increment, a merge or a user has changed `admin_epoch`."""
+        """Update version tracking after a request has changed the CIB's `admin_epoch`.
+
+        Automatic increments, CIBs adopted from a peer and values set by a user are recorded differently.
+        """
         if after.admin_epoch == before.admin_epoch:
             return []
         if term.is_increment(element):
@@ -530,7 +540,10 @@ class CibCore:
         return []
 
     def _finish_merge(self, previous: etree._Element, *, is_replaced: bool) -> list[Effect]:
-        """Keep the previous configuration if it had changes of its own, and check the held changes."""
+        """After a CIB sync from a peer, back up overwritten local changes and recheck unacknowledged ones.
+
+        The previous configuration is backed up only if it was marked as provisional.
+        """
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if is_replaced or self._commits.partition.has_majority:
             self._is_provisional = False
@@ -542,7 +555,10 @@ class CibCore:
         return effects
 
     def _correct_stale_sender(self, request: CibRequest) -> list[Effect]:
-        """Send the local CIB to a peer that spreads one of an earlier term: a DC may be about to act on that."""
+        """Send the local CIB to a peer that distributed a CIB with a lower `admin_epoch`.
+
+        A DC may be about to act on the outdated copy.
+        """
         sender = request.source
         if (
             request.data is None
@@ -575,7 +591,7 @@ class CibCore:
     def _compare(
         self, sender: str, message: etree._Element, theirs: CibVersion, ours: CibVersion | None
     ) -> list[Effect]:
-        """Mark the local CIB as outdated if the peer's configuration was newer when the two nodes met."""
+        """Mark the local CIB as outdated if a peer's configuration was newer at the time the peer joined."""
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.mark_newer(sender, theirs)
@@ -609,9 +625,9 @@ class CibCore:
         return [LogLine("notice", f"{text}; sending it the local CIB"), ours]
 
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
-        """Handle the reply of a peer that treats our greeting as a plain ping.
+        """Compare CIB versions with a newly joined Pacemaker or older hashell peer, using its ping reply.
 
-        It reports its current CIB version, which may have advanced since it joined.
+        Such a peer reports its current CIB version, which may have advanced since it joined.
         """
         theirs, ours, then = CibVersion.of(root), CibVersion.of(self.document), self.meetings.ours(sender)
         if sender in self._renewals:

@@ -48,7 +48,7 @@ class DiskWriter:
         self._finishing = self._failing = False
 
     def keep_discarded(self, document: etree._Element) -> None:
-        """Queue a configuration that lost a merge, to be saved before the next write."""
+        """Queue a backup of a configuration that a peer's CIB replaced, to be saved before the next write."""
         self._discarded.append(copy_tree(document))
 
     def write(self, document: etree._Element, serial: int = 0, *, is_provisional: bool = False) -> None:

@@ -19,7 +19,7 @@ class NotifyClients(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WriteDisk(Effect):
-    """Write the configuration of this CIB; of several that wait, only the newest matters.
+    """A request to write a CIB's configuration to disk. It supersedes earlier requests still queued.
 
     The result goes to `CibCore.disk_written` with `serial`.
     """
@@ -31,6 +31,6 @@ class WriteDisk(Effect):
 
 @dataclass(frozen=True, slots=True)
 class KeepDiscarded(Effect):
-    """Save a configuration that lost a merge, before the next WriteDisk replaces it."""
+    """A request to back up a configuration that a peer's CIB replaced, before the next disk write."""
 
     document: etree._Element

@@ -1,4 +1,4 @@
-"""The partition as a CIB manager sees it, and what its receipts prove about a change. Pure.
+"""Rules for deciding when enough nodes of a partition have stored a CIB change to commit it. No I/O.
 
 docs/internals/commits.md gives the argument for these rules.
 """
@@ -14,7 +14,7 @@ from hashell.stack.cib.term import LEAD
 
 
 class Verdict(Enum):
-    """What to do about a change whose reply is held back."""
+    """The decision on an unacknowledged CIB change, such as to commit it, keep waiting or fail it."""
 
     WAIT = auto()
     RAISE_TERM = auto()
@@ -49,13 +49,16 @@ class Partition:
 
     @property
     def has_authority(self) -> bool:
-        """Whether the partition may make its CIB outrank all others."""
+        """Whether this partition may raise `admin_epoch`, so that its CIB wins when partitions merge."""
         return self.is_quorate and (self.has_majority or self.ran_alone)
 
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """The receipts for one request, by node; `own` is the requester's."""
+    """The members' reports of their stored CIBs, used to decide whether a change is committed.
+
+    `own` is the report of the requesting node.
+    """
 
     partition: Partition
     own: Receipt
@@ -86,24 +89,31 @@ class Tally:
 
     @property
     def capable(self) -> int:
-        """The number of members not known to be legacy nodes, which do not store a new term."""
+        """The number of members that can confirm storing a CIB with a raised `admin_epoch`.
+
+        Only nodes known to run Pacemaker or an older hashell release are excluded.
+        """
         return len(self.partition.members) - len(self.legacy)
 
     @property
     def lead(self) -> int:
-        """The number of terms by which the CIB has advanced in this membership."""
+        """The amount by which the CIB's `admin_epoch` has risen during the current membership."""
         return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
 
     @property
     def is_outranked(self) -> bool:
-        """Whether a member has a different copy that the join is going to prefer."""
+        """Whether a member has a different CIB with a higher version, which will replace the local one."""
         version = self.own.version
         return any(each.version > version for each in self.differing) or any(
             each.version[:2] > version[:2] for each in self.legacy
         )
 
     def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
-        """Return the verdict on a change made in `term`. `waits_for_all`: slow members still have time to answer."""
+        """Decide whether a CIB change is committed, has failed, must wait or needs a higher `admin_epoch`.
+
+        `term` is the `admin_epoch` at the time of the change. `waits_for_all` means that slow members still have time
+        to answer.
+        """
         partition = self.partition
         if not partition.has_authority:
             return self._judge_without_authority(needs_disk=needs_disk)
@@ -131,7 +141,7 @@ class Tally:
         return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
 
     def judge_departure(self) -> Verdict:
-        """Decide whether the term still has to be raised because a node left."""
+        """Decide whether `admin_epoch` must rise further for this CIB to win over that of a departed node."""
         # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
         wanted = LEAD if self.partition.has_majority else LEAD - 1
         if self.lead >= wanted or self.capable < self.needed:

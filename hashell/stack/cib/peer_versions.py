@@ -37,7 +37,7 @@ class PeerVersions:
         self._ahead[peer] = version
 
     def taken(self, version: CibVersion, before: CibVersion) -> None:
-        """Record that a CIB with `version` replaced the local one, which had version `before`.
+        """Update the version comparisons with peers after the local CIB was replaced by another copy.
 
         A copy with the same epoch has counted the same changes since the join, so it was no newer at that time.
         """

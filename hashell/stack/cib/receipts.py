@@ -1,6 +1,7 @@
-"""Receipts: what each CIB manager holds, in memory and on disk, at one point of the group's message order. Pure.
+"""Receipts: messages in which each CIB manager reports the CIB it has in memory and on disk. No I/O.
 
-The request is a ping, so Pacemaker and older hashell releases answer it too, with their version only.
+All receipts for a request refer to the same point in the message order. The request is a ping, so Pacemaker and older
+hashell releases answer it too, with their version only.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ class Receipt:
 
 
 def compute_fingerprint(cib: etree._Element) -> str:
-    """Return a digest of the term, the epoch, the configuration and the tickets."""
+    """Return a digest of a CIB's `admin_epoch`, `epoch`, configuration and tickets."""
     digest = hashlib.sha256(str(CibVersion.of(cib)[:2]).encode())
     for part in (*cib.iterfind("configuration"), *cib.iterfind("status/tickets/*")):
         digest.update(etree.tostring(part, method="c14n"))
@@ -46,21 +47,21 @@ def compute_fingerprint(cib: etree._Element) -> str:
 
 
 def build_request(label: str) -> etree._Element:
-    """Return the broadcast that asks every member for a receipt."""
+    """Build the broadcast that asks every member to report which CIB it has stored."""
     request = messages.ping(0)
     request.set("cib_ping_id", _PREFIX + label)
     return request
 
 
 def read_label(message: etree._Element) -> str:
-    """Return the label of a receipt or of a request for one, or "" for any other message."""
+    """Return the id that pairs a replication receipt with its request, or "" for any other message."""
     response = message.find("cib_calldata/ping_response")
     ping_id = (message if response is None else response).get("cib_ping_id", "")
     return ping_id.removeprefix(_PREFIX) if ping_id.startswith(_PREFIX) else ""
 
 
 def read_receipt(message: etree._Element) -> Receipt:
-    """Parse a peer's answer to `build_request`."""
+    """Parse a peer's report of which CIB it has stored."""
     if message.tag != TAG:
         return Receipt(CibVersion.of(next(message.iter("cib"), message)))
     return Receipt(
@@ -82,7 +83,10 @@ def _send(requester: str, label: str, receipt: Receipt) -> Effect:
 
 
 class ReceiptIssuer:
-    """Follows this node's disk writes. Answers each request at once, and again when a pending write ends."""
+    """Reports to requesting nodes which CIB this node has, and whether it is on disk.
+
+    Each request is answered at once, and again when a pending disk write ends.
+    """
 
     def __init__(self) -> None:
         self.error = ""  #: why the last write failed
@@ -96,14 +100,14 @@ class ReceiptIssuer:
         return self._started
 
     def finish_write(self, serial: int, error: str) -> list[Effect]:
-        """Send the receipts that waited for this write or an earlier one."""
+        """Record the end of a CIB disk write, and report it to the nodes awaiting it or an earlier write."""
         self._finished, self.error = serial, error
         due = [entry for entry in self._owed if entry[0] <= serial]
         del self._owed[: len(due)]
         return [_send(to, label, replace(receipt, is_stored=not error, error=error)) for _, to, label, receipt in due]
 
     def issue(self, requester: str, label: str, cib: etree._Element, base_term: int) -> Effect:
-        """Answer a request with the present state of `cib`."""
+        """Report the local CIB's version, digest and disk write status to the requesting node."""
         self.answered.append((requester, label))
         receipt = Receipt(CibVersion.of(cib), compute_fingerprint(cib), base_term)
         if self._finished == self._started:

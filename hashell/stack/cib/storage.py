@@ -369,9 +369,10 @@ class CibStorage:
     def store(
         self, document: etree._Element, now_text: str, discarded: Iterable[etree._Element], *, is_provisional: bool
     ) -> list[Diagnostic]:
-        """Save the document, the configurations that it replaced in a merge, and its provisional flag.
+        """Save the CIB, back up configurations that a peer's CIB replaced, and update the provisional marker.
 
-        The order ensures that a power loss never leaves provisional changes both unmarked and unsaved.
+        The marker file flags changes that a partition merge may still discard. The order of the steps ensures that a
+        power loss never leaves such changes both unmarked and unsaved.
         """
         try:
             kept = [self._keep_discarded(each) for each in discarded]
@@ -395,7 +396,7 @@ class CibStorage:
         return CibDiscarded(file=self._path(name))
 
     def list_discarded(self) -> list[str]:
-        """Return the paths of the configurations that lost a merge."""
+        """Return the backup files of configurations that were overwritten when partitions merged."""
         return [self._path(name) for name in self._names() if _DISCARDED_FILE.fullmatch(name)]
 
     def _check_live(self, notes: list[Diagnostic]) -> None:

@@ -1,4 +1,4 @@
-"""The term: `admin_epoch`, raised by a quorate partition so that its CIB outranks those of absent nodes. Pure.
+"""Raising the CIB's `admin_epoch` (its term) so that a quorate partition's CIB wins merges. No I/O.
 
 Every release of Pacemaker and hashell ranks copies by `admin_epoch` first. See docs/internals/commits.md.
 """
@@ -22,9 +22,10 @@ ALLOWED_BY = "cib_term_receipts"
 
 
 def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
-    """Return a request that raises the term of the copies with this version and, if given, this fingerprint.
+    """Build a request that increments `admin_epoch` only on nodes whose CIB has the given version.
 
-    It is conditional because a node with a stale copy may join before it is delivered.
+    A non-empty fingerprint must match too. The request is conditional because a node with a stale copy may join before
+    it is delivered.
     """
     request = messages.command(
         "cib_modify",
@@ -37,19 +38,20 @@ def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
 
 
 def is_increment(message: etree._Element) -> bool:
-    """Whether a CIB manager made the message with `build_increment`."""
+    """Return whether a message is a CIB manager's automatic request to increment `admin_epoch`."""
     return _MEANT_FOR in message.attrib and "cib_clientid" not in message.attrib
 
 
 def is_for_other_copy(message: etree._Element, cib: etree._Element) -> bool:
-    """Whether the message is an increment that `cib` must not receive."""
+    """Return whether a message is an `admin_epoch` increment meant for a CIB with different content."""
     return is_increment(message) and message.get(_MEANT_FOR) not in ("", compute_fingerprint(cib))
 
 
 def update_saved_term(message: etree._Element, current: CibVersion, floor: int) -> None:
-    """Give a saved CIB in a client's request the current term, unless its epoch is outdated too.
+    """Update `admin_epoch` in a CIB that a client uploads, so automatic increments do not make it stale.
 
-    `floor` is the last `admin_epoch` that a user set. A CIB below it stays as it is, to be refused.
+    The CIB is left unchanged, to be refused, if its `epoch` is outdated too or its `admin_epoch` is below `floor`, the
+    last value that a user set.
     """
     request = CibRequest.of(message)
     root = request.data

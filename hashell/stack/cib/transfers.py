@@ -78,20 +78,23 @@ class Transfers:
         return [SendPeer(copy, due.to)]
 
     def retain_senders(self, senders: Collection[str]) -> None:
-        """Keep replay data only for `senders`, which are known to have seen the same changes as this node."""
+        """Stop recording changes for incoming CIB transfers, except for those from the given nodes.
+
+        Only these nodes are known to have seen the same changes as this one, which replay requires.
+        """
         self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
         if not self._expected:
             self._changes.clear()
 
     def newer_known(self, version: CibVersion) -> None:
-        """Treat expected copies as outdated if they are older than a peer's `version`."""
+        """Record a peer's CIB version, so that older CIBs still in transit are treated as outdated."""
         least = version._replace(num_updates=0)
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: RequestContext) -> CibRequest:
-        """Return the request to execute for a change, after replaying missed changes if it is a full copy.
+        """Parse a peer's modifying request; if it carries a full CIB, add the changes made during transit.
 
-        The request is also recorded for the copies that are still expected.
+        The request is also recorded for replay on the CIB transfers that are still expected.
         """
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)

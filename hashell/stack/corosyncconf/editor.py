@@ -74,7 +74,7 @@ class CorosyncEditor(CorosyncText):
             del self.lines[sections[index].keys[key][1]]
 
     def reconcile_encryption(self, given: Collection[str]) -> None:
-        """Adjust the other crypto settings to match after the user changed the paths in `given`.
+        """Keep the cipher and hash settings consistent with the corosync.conf keys that the user changed.
 
         A cipher requires a hash, and both require the knet transport.
         """

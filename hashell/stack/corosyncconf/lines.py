@@ -12,7 +12,10 @@ _NO_BREAK_SPACES = re.compile("[\xa0\udca0]")  # in UTF-8 and in Latin-1
 
 
 class Kind(Enum):
-    """The type of a corosync.conf line, determined by testing for each delimiter in this order."""
+    """The type of a corosync.conf line: empty, section start, value, section end or unknown.
+
+    A line is tested for the types in this order.
+    """
 
     EMPTY = auto()  #: or a comment
     SECTION = auto()  #: `name {`

@@ -30,7 +30,7 @@ def is_restart_only(key: str) -> bool:
 
 
 def find_restart_keys(before: str, text: str) -> RestartKeys:
-    """Return the keys that differ between the files `before` and `text` and need a restart.
+    """Return the keys that differ between two versions of corosync.conf and need a restart.
 
     Only knet can change its port at runtime.
     """

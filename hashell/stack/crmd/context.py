@@ -119,11 +119,11 @@ class Context:
 
     @property
     def counted_silent(self) -> frozenset[int]:
-        """The lost nodes whose expired lease the DC may rely on: none unless all its peers support leases."""
+        """The ids of the lost nodes whose fencing lease has expired; empty unless all peers support leases."""
         return self.silent if self.peers.all_support_plans() else frozenset()
 
     def is_silent(self, name: str) -> bool:
-        """Return whether the DC may rely on the node's lease having expired."""
+        """Return whether the DC may treat a lost node's fencing lease as expired."""
         peer = self.peers.get(name)
         return peer is not None and peer.node_id in self.counted_silent
 
@@ -139,14 +139,14 @@ class Context:
         return NodeIdentity(remote.name, remote.name) if remote is not None else None
 
     def run_when_confirmed(self, action: Callable[[], None]) -> None:
-        """Run the action now or, after a pause of this process, once the membership is confirmed."""
+        """Run a callback now, or defer it while the cluster membership is unconfirmed after a process stall."""
         if self.held:
             self._put_off.append(action)
         else:
             action()
 
     def heard(self) -> None:
-        """Mark the membership as confirmed, and run the deferred actions."""
+        """Mark the cluster membership as confirmed after a process stall, and run the deferred callbacks."""
         self.held = ""
         actions, self._put_off = self._put_off, []
         for action in actions:
@@ -195,7 +195,7 @@ class Context:
         return self.pending_cib.pop(call_id, None)
 
     def extend_deadlines(self, seconds: float) -> None:
-        """Extend the deadlines of CIB requests by the length of a pause, as their replies may be unread."""
+        """Extend CIB request deadlines by the time this process was stalled, as replies may be waiting unread."""
         for call in self._deadlines:
             self._deadlines[call] += seconds
 

@@ -191,7 +191,11 @@ class ControllerDaemon(Daemon[Controller]):
 
     @property
     def core(self) -> Controller:
-        """The controller core. Every access first reports any process pause, so that no other event precedes it."""
+        """The controller's state machine.
+
+        Each access first notifies it if this process was stalled, so that it learns of the stall before any other
+        event.
+        """
         self._sure_at = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         core, now = super().core, self.now()
         if missed := self._pulse.missed(now):

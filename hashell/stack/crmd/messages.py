@@ -277,7 +277,7 @@ class Router:
         self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
 
     def retry_membership_check(self) -> None:
-        """Resend the membership check if it is still unanswered."""
+        """Resend the message that confirms this node's membership after a process pause, if it is unanswered."""
         if self.ctx.held:
             self.ctx.log("warning", f"membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
             self._send_membership_check(self.ctx.held)  # any copy that comes back will do

@@ -21,7 +21,10 @@ class NodeStates:
         self.te = te
 
     def write_all(self) -> None:
-        """Write the node list, all node states and quorum after a join round (section 3.5)."""
+        """Write the node list, all node states and quorum to the CIB after the nodes have joined the DC.
+
+        See docs/reference/daemons.md 3.5.
+        """
         self.ctx.peers.restore_listed_nodes()
         self.ctx.cib("cib_modify", "nodes", nodes_element(self.ctx.peers.all()), CallOption.CAN_CREATE)
         states, glimpsed = self.build_all_states("do_state_transition")
@@ -35,7 +38,10 @@ class NodeStates:
         self.write_quorum()
 
     def _update_existing(self, state: etree._Element) -> None:
-        """Update a node state only if a DC wrote it. One created by an attribute manager marks an unseen node."""
+        """Update a `<node_state>` in the CIB only if it already records the node's membership (`in_ccm`).
+
+        An entry without that was created by an attribute manager, and marks a node that no DC has seen.
+        """
         self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
     def build_all_states(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
@@ -74,10 +80,10 @@ class NodeStates:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def purge_attributes(self, peer: Peer, *, only: str = "") -> None:
-        """Delete the transient attributes of a departed node, or `only` the one of that name (section 3.5).
+        """Delete a departed node's transient attributes from the CIB: all, or just the one named by `only`.
 
         If the loss is noticed only after a process pause and the node is back, they are kept, because no daemon would
-        write them again.
+        write them again. See docs/reference/daemons.md 3.5.
         """
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         if only:

@@ -27,7 +27,10 @@ def parse_seconds(text: str | None, default: float) -> float:
 
 
 def _option(name: str, read: Callable[[str], Any]) -> Any:
-    """Return a dataclass field for cluster option `name`, which keeps its default if `read` returns None."""
+    """Declare a dataclass field that holds a cluster option.
+
+    `read` parses the option's text. If it returns None, the field keeps the option's default.
+    """
     return field(default=read(PROPERTIES[name].default or ""), metadata={"name": name, "read": read})
 
 

@@ -17,7 +17,7 @@ class PauseDetector:
         self._last = now
 
     def follow(self, token: float) -> None:
-        """Adapt the check period to the token timeout, given in seconds (0 if unknown)."""
+        """Adapt the interval between checks for process pauses to the token timeout (seconds, 0 if unknown)."""
         if token:
             self.period = min(_LONGEST, max(_SHORTEST, token / 4))
 

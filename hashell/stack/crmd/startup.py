@@ -73,7 +73,10 @@ class Startup:
         self.try_started()
 
     def try_started(self) -> None:
-        """Leave S_STARTING once we are a member and the options are known (section 3.2 step 2)."""
+        """Finish controller start-up if this node is a cluster member and the cluster options have been read.
+
+        See docs/reference/daemons.md 3.2, step 2.
+        """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if self.ctx.state is not State.STA or self.started or not self._configured:
             return
@@ -85,11 +88,17 @@ class Startup:
                 self.ctx.raise_input("SHUTDOWN")
 
     def inherit(self) -> None:
-        """Mark this controller as started only to stop its predecessor's resources, even if the CIB shows none."""
+        """Record that this controller runs only to stop the resources that a previous controller process left.
+
+        This applies even if the CIB shows no active resources.
+        """
         self._left_behind = self.leaves = True
 
     def joined(self) -> None:
-        """Request shutdown right after joining if started only for that, before resources can move back here."""
+        """Request shutdown after joining the DC, if this controller was started only to stop leftover resources.
+
+        Doing so at once keeps resources from moving back to this node.
+        """
         if self.leaves:
             self.stop()
 
@@ -104,6 +113,6 @@ class Startup:
             self._begin_shutdown()
 
     def _begin_shutdown(self) -> None:
-        """Stop now, or after joining when an earlier run of this daemon left resources behind."""
+        """Shut the controller down, unless it must first join the DC to stop resources left by an earlier run."""
         if not (self.ctx.state is State.STA and self._left_behind):
             self.ctx.raise_input("SHUTDOWN")

@@ -124,7 +124,7 @@ class StateMachine:
         self.ctx.out = []
 
     def _finish(self) -> list[Effect]:
-        """Process the queued inputs and return the turn's effects, dropping any that follow an `Exit`."""
+        """Process the state machine's queued events, and return the resulting effects up to the first `Exit`."""
         if self.exited:
             self.ctx.inputs.clear()
             return []
@@ -158,7 +158,10 @@ class StateMachine:
                 self._actions.get(action, _ignore_action)(data)
 
     def _enter(self, previous: State, following: State) -> None:
-        """Switch the per-state timers and run the entry actions of the new state (section 3.1)."""
+        """Switch the per-state timers and run the entry actions when the controller enters a new state.
+
+        See docs/reference/daemons.md 3.1.
+        """
         if following is not State.ELEC and self.election.state is ElectionState.IN_PROGRESS:
             for effect in self.election.reset():
                 self.ctx.emit(effect)

@@ -1,4 +1,4 @@
-"""The DC's waits. Invariant: a DC that is not idle can name the event it is waiting for, and a deadline.
+"""Reports which events the DC is waiting for. A DC that is not idle can always name one, with a deadline.
 
 The list is derived on request from running timers and unanswered requests, so it cannot become stale. It is not stored
 in the CIB, because every write would invalidate the precomputed failover plans.
@@ -25,7 +25,7 @@ _BUSY_STATES = (State.INT, State.FIN, State.PE, State.TE)
 
 
 def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> Iterator[Wait]:
-    """Yield the current waits, or none if this node is not the DC."""
+    """Yield a record of each event that the DC is waiting for, or nothing if this node is not the DC."""
     if ctx.is_dc:
         yield from _pipeline_waits(ctx, scheduling)
         yield from _action_waits(ctx, te.graph)
@@ -33,7 +33,7 @@ def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> It
 
 
 def check_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> None:
-    """Raise AssertionError if the DC has work outstanding and no wait explains the delay."""
+    """Raise AssertionError if the DC has work outstanding but cannot name an event that it is waiting for."""
     if ctx.state in _BUSY_STATES:
         waits = list_waits(ctx, te, scheduling)
         explained = any(wait.reason != WaitReason.PENDING_NODE or wait.resources for wait in waits)
@@ -41,7 +41,7 @@ def check_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> N
 
 
 def redact(wait: Wait, peers: PeerTable) -> Wait:
-    """Return the wait without the names of resources and remote nodes, which ACLs may hide from the client."""
+    """Remove resource and remote node names from a report of what the DC is waiting for, as ACLs may hide them."""
     return replace(wait, operation="", resources=(), nodes=tuple(name for name in wait.nodes if peers.get(name)))
 
 
@@ -50,7 +50,7 @@ def _make_wait(ctx: Context, reason: WaitReason, expiry: Expiry, period: Period,
 
 
 def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
-    """Yield the waits that precede the next transition."""
+    """Yield the events that the DC awaits before it can compute a transition, such as node joins."""
     if ctx.held:
         period = Period(ctx.held_since, ctx.held_since + _DAEMON_TIMEOUT)
         yield _make_wait(ctx, WaitReason.MEMBERSHIP, Expiry.ALERT, period)
@@ -71,7 +71,7 @@ def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
 
 
 def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:
-    """Yield a wait for each action that was sent and has no result yet."""
+    """Yield a record of each action that the DC has sent and whose result it is still waiting for."""
     superseded = graph.completion is not Completion.DONE
     for action in () if graph.complete else graph.pending():
         if action.task == "stonith":
@@ -83,7 +83,7 @@ def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield a wait for each inherited operation and pending node, with the resources that it holds back."""
+    """Yield a record of each unfinished operation or unjoined node that the DC awaits, and what it delays."""
     for hold in te.holds.current:
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)

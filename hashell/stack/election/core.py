@@ -32,7 +32,7 @@ Age = tuple[int, int]
 
 
 class ElectionState(IntEnum):
-    """The state of the local node; the number is attrd's `attr_writer` on the wire."""
+    """This node's state in an election. The attribute manager sends the numeric value as `attr_writer`."""
 
     START = 0
     IN_PROGRESS = 1
@@ -143,9 +143,10 @@ class Election:
         return [LogLine("warning", "election timed out: declaring this node the winner"), *self._win()]
 
     def peer_lost(self, name: str, *, was_owner: bool) -> None:
-        """Forget a departed peer's vote, and end dampening if it was the leader or the last node we conceded to.
+        """Discard a departed peer's vote, and let this node stand again at once if it had lost to that peer.
 
-        That node may not have won yet. If all others conceded to it too, there would be no leader.
+        This applies to the leader and to the last candidate that this node conceded to. That candidate may not have won
+        yet, and if all others conceded to it too, there would be no leader.
         """
         self.voted.pop(name, None)
         if name == self._lost_to:

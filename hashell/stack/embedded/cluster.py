@@ -356,7 +356,10 @@ class EmbeddedCluster:
                 raise HashellError(NodeStartFailed(name=name, output=output, log=log))
 
     async def _begin(self, name: str) -> tuple[int, str]:
-        """Run hashelld once and return its exit code and error output; 0 means that membership responds."""
+        """Try once to start an embedded node, and return hashelld's exit code and error output.
+
+        Exit code 0 means that the node's membership daemon responds.
+        """
         marker = self.plan.marker(name)
         # Kill leftover services, which agents would not expect on a freshly booted node.
         await asyncio.to_thread(kill_marked, marker)
@@ -447,7 +450,10 @@ async def _start_lock(folder: Path) -> AsyncIterator[None]:
 
 
 def _claim(port: int, claims: contextlib.ExitStack) -> bool:
-    """Reserve a port until `claims` is closed; return False if another cluster has reserved it."""
+    """Reserve a port for this embedded cluster; return False if another one has reserved it.
+
+    The reservation lasts until the exit stack `claims` is closed.
+    """
     try:
         claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0hashell-embedded-port-{port}")
     except OSError:

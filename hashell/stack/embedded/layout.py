@@ -64,7 +64,10 @@ class Plan:
         return f"127.0.0.{_FIRST_ADDRESS - 1 + self.nodeid(name)}"
 
     def marker(self, name: str) -> str:
-        """Return the HASHELL_NODE value that marks the node's processes. All remote nodes' have the same length."""
+        """Return the value of the HASHELL_NODE environment variable that identifies an embedded node's processes.
+
+        It has the same length for all remote nodes.
+        """
         if name in self.remote_names:
             return f"{self.prefix}r{self.remote_names.index(name) + 1:03}"
         return f"{self.prefix}{self.nodeid(name)}"

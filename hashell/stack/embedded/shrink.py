@@ -15,7 +15,7 @@ from hashell.stack.cib.storage import CibDirectory, CibNotWritten, CibStorage, R
 
 
 def forget_nodes(gone: Iterable[NodeSettings], left: Iterable[NodeSettings]) -> list[CibNotWritten]:
-    """Write the newest CIB, without the nodes `gone`, to the nodes `left`. Return the write failures.
+    """Delete removed nodes from the newest saved CIB, save it on the remaining nodes, and return any failures.
 
     The newest CIB may be that of a removed node, if it ran last.
     """

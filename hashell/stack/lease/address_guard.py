@@ -27,7 +27,10 @@ log = logging.getLogger(__name__)
 
 
 class LeaseGuard:
-    """The AddressGuard of this network namespace. `notes` is the directory of address records, cleared at boot."""
+    """Registers the executor's virtual IPs with the fencing lease filter of this network namespace.
+
+    `notes` is the directory with one record file per address, which is cleared at boot.
+    """
 
     def __init__(self, notes: Path) -> None:
         self._notes = notes
@@ -55,7 +58,11 @@ class LeaseGuard:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
 
     def found(self, address: str, card: str, resource: str = "") -> None:
-        """Register an active address. One that was already started keeps its epoch, as it may have been taken over."""
+        """Register a virtual IP that was found already active with the fencing lease filter.
+
+        If the filter already lists it as started, its entry is not renewed, because another node may have taken the
+        address over.
+        """
         self._note(address, card, resource)
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
@@ -63,11 +70,11 @@ class LeaseGuard:
                 _ensure_attached(found, card)
 
     def knows(self, address: str) -> bool:
-        """Return whether the address has a record file."""
+        """Return whether the executor has recorded this virtual IP as active on this node."""
         return os.path.exists(self._notes / address)
 
     def is_silenced(self, address: str) -> bool:
-        """Return whether this node has been excluded since the address was started."""
+        """Return whether a virtual IP is blocked because this node was excluded from the cluster since its start."""
         with _filter() as found, suppress(OSError, ValueError):
             return found is not None and found.is_stale(address)
         return False
@@ -107,7 +114,7 @@ def read_note(note: Path) -> tuple[str, str]:
 
 
 def adopt(found: Filter, notes: Path) -> None:
-    """Add the addresses that were started before the filter existed. Raises OSError."""
+    """Add to a new lease filter the virtual IPs that were started before it existed. Raises OSError."""
     for note in sorted(notes.iterdir()) if notes.is_dir() else ():
         with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or not an address
             card, _ = read_note(note)

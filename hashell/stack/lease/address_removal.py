@@ -30,7 +30,7 @@ class ForgetRefused(Exception):
 
 
 def query_live_cib(settings: NodeSettings) -> etree._Element:
-    """Query the live CIB, which unlike the saved one has the operation history. Raises Kept."""
+    """Query the live CIB, which unlike the saved one has the operation history. Raises ForgetRefused."""
 
     async def ask() -> etree._Element:
         client = CibClient(settings, "hashelld")
@@ -50,7 +50,10 @@ def query_live_cib(settings: NodeSettings) -> etree._Element:
 
 
 def forget(address: str, cib: etree._Element, notes: Path) -> None:
-    """Remove an address from the lease filter, unless the cluster may run it elsewhere. Raises Kept and OSError."""
+    """Remove an address from the lease filter, unless the cluster may run it on another node.
+
+    Raises ForgetRefused or OSError.
+    """
     if _is_configured(address, cib):
         raise ForgetRefused("a resource uses it, so it may be active on another node; delete that resource first")
     note = notes / address
@@ -78,7 +81,10 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
 
 
 def _is_configured(address: str, cib: etree._Element) -> bool:
-    """Return whether any address parameter in the configuration matches, since a resource may refer to any set."""
+    """Return whether any address parameter in the CIB configuration covers this IP address.
+
+    All attribute sets are searched, because a resource may refer to any of them.
+    """
     query = CibQuery(cib)
     cloned = (given for given in map(query.parameters, query.primitives()) if "unique_clone_address" in given)
     bases = {each.source for given in cloned for name in ADDRESSES.values() for each in given.settings(name)}
@@ -92,10 +98,10 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
 
 
 def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
-    """Return whether operation history may still refer to the address, because its resource was deleted or changed.
+    """Return whether the CIB still has operation history from before an IP resource was deleted or changed.
 
-    If that change were reverted, the cluster would not probe for the address. `noted` is its start time in epoch
-    seconds.
+    If that change were reverted, the cluster would not probe for the address. `noted` is the address's start time in
+    epoch seconds.
     """
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))

@@ -33,7 +33,7 @@ class AddressTracker:
         return address_key(address) in self._here
 
     def look(self) -> None:
-        """Resynchronize with the kernel after events were lost."""
+        """Reread this host's IP addresses and update the lease filter, after netlink events were lost."""
         present = {address_key(address) for address in list_addresses()}
         self.heard([(address_from_key(key), key in present) for key in present ^ self._here])
 
@@ -57,7 +57,7 @@ class AddressTracker:
         self._listed = listed
 
     def heard(self, news: Iterable[tuple[str, bool]]) -> None:
-        """Apply (address, added) events to the filter."""
+        """Update the lease filter for IP addresses that were added to or removed from this host's interfaces."""
         for address, came in news:
             key = address_key(address)
             if came == (key in self._here):

@@ -22,7 +22,10 @@ class BlockedAddresses:
     def addresses(
         self, old: Sequence[str], on_card: Callable[[str], bool], *, epoch: int, leased: bool, now: float
     ) -> list[str]:
-        """Return the `old` addresses to report. `epoch` changes when the node is excluded; `now` is in seconds."""
+        """Select which virtual IPs, started before this node's exclusion from the cluster, to report as blocked.
+
+        `epoch` changes with each exclusion. `now` is in seconds.
+        """
         over = self._back is not None and now - self._back >= HEARD_WITHIN
         if epoch != self._epoch or not (leased or over):
             self._epoch, self._back, over = epoch, None, False

@@ -95,17 +95,17 @@ class Lease:
     # ------------------------------------------------------------------ ring
 
     def majority(self, nodes: Sequence[int]) -> bool:
-        """Return whether `nodes` are a majority of every node list that a peer may rely on."""
+        """Return whether the nodes are a majority of the cluster, under every node list that peers may still use."""
         return all(2 * len(set(known).intersection(nodes)) > len(known) for known in self._lists())
 
     def _lists(self) -> list[tuple[int, ...]]:
         return [self.nodes, *(terms.nodes for terms in self.told)]
 
     def installed(self, ring: Ring, members: Sequence[int], together: Sequence[int], parted: float) -> None:
-        """Handle a new ring.
+        """Update the fencing lease state after a membership change, recording the leases of lost nodes.
 
         `together` are the nodes, including this one, that came directly from the same previous ring. `parted` is the
-        unslewed arrival time of that ring's last token.
+        arrival time of that ring's last token, on the clock that NTP does not adjust.
         """
         steady = self.majority(together)
         for node in sorted(set(self.others).difference(together)):
@@ -123,7 +123,10 @@ class Lease:
         self._missed = tuple((node, lease) for node, (lease, _) in sorted(self._lost.items())) if self.closed else ()
 
     def begun(self) -> None:
-        """Record that this node takes part in the ring's synchronization, after which members may act on losses."""
+        """Record the members of a new ring, if they are a majority, as this node starts synchronizing with them.
+
+        From then on, the members may act on the loss of other nodes.
+        """
         if self.majority(self.members):
             self._company = {node: self._company.get(node, self.ring[1]) for node in self.members}
             self._recent = self.ring[1]
@@ -167,7 +170,10 @@ class Lease:
         return self.closed
 
     def token(self, arrival: float, *, ready: bool) -> None:
-        """Extend the lease on a token; the second in a row activates the filter. `ready`: synchronized and quorate."""
+        """Renew this node's fencing lease when the Totem token arrives.
+
+        The second token in a row activates the lease filter. `ready` means that the ring is synchronized and quorate.
+        """
         before, self._before = self._before, arrival
         if not ready or self.doubt or not self.majority(self.members):
             self._before = None
@@ -176,7 +182,10 @@ class Lease:
             self.closed = True
 
     def until(self) -> float | None:
-        """Return the lease's end on the token clock, or None if the filter should pass everything."""
+        """Return when this node's fencing lease expires, or None if no lease is enforced.
+
+        The time is on the clock that timestamps token arrivals.
+        """
         if not self.closed:
             return None
         return 0.0 if self._since is None else self._since + self.length()
@@ -213,7 +222,7 @@ class Lease:
         return LEASE_SHARE * min([self.silence, *waits])
 
     def length(self) -> float:
-        """Return the shortest lease that any peer may rely on."""
+        """Return the lease duration to enforce: the shortest of the desired one and those announced to peers."""
         believed = [terms.lease for terms in self.told if terms.lease]
         wish = self.desired_length()
         return min([*believed, wish] if wish else believed, default=0.0)
@@ -252,13 +261,14 @@ class Lease:
         return new
 
     def repeat(self) -> None:
-        """Force the next announcement, for a member that missed the earlier ones in this ring."""
+        """Make this node announce its lease terms again, for a ring member that missed them."""
         self._repeat = True
 
     def settled(self, number: int) -> None:
-        """Forget lease announcements before `number`, which all members received; stop filtering if no lease remains.
+        """Discard older lease announcements once all members have received the one with this number.
 
-        This requires a majority here; otherwise a majority elsewhere could still rely on the older terms.
+        If no lease remains, traffic is no longer filtered. This requires a majority here; otherwise a majority
+        elsewhere could still rely on the older terms.
         """
         if self.doubt or not self.majority(self.members):
             return

@@ -20,7 +20,10 @@ class DuplicateAddresses:
         self._filter = found
 
     def look(self, elsewhere: Collection[str]) -> None:
-        """Hide the local addresses that are in `elsewhere` (active on other nodes); unhide the rest. Raises OSError."""
+        """Suppress ARP and neighbour replies for local addresses that are also active on other nodes.
+
+        Replies resume for addresses that are no longer duplicates. Raises OSError.
+        """
         here = {address_key(address) for address in list_answering()} if elsewhere else set()
         both = [address for address in elsewhere if address_key(address) in here]
         for address in self._filter.hidden():

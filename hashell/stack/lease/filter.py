@@ -179,9 +179,10 @@ class Filter:
     # -------------------------------------------------------------- addresses
 
     def put_address(self, address: str, ordered_at: int = 0) -> None:
-        """Mark an address as started by a request made at `ordered_at` (0: now).
+        """Record in the lease filter that a virtual IP was started, so that it may send while the lease is valid.
 
-        If the node is excluded concurrently, the start counts as earlier, and the address is blocked.
+        `ordered_at` is when the start was requested (0: now). If the node is excluded from the cluster after that, or
+        concurrently, the address is blocked.
         """
         epoch = self.epoch
         kernel.put_entry(self._addresses, address_key(address), struct.pack("<Q", min(ordered_at or epoch, epoch)))
@@ -213,7 +214,10 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
-        """Return the address's start epoch, STOPPED or HIDDEN, or None if it is not in the map."""
+        """Return an address's entry in the lease filter's eBPF map, or None if it has none.
+
+        The entry is STOPPED, HIDDEN, or the filter's epoch when the address was started.
+        """
         value = kernel.get_entry(self._addresses, address_key(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
 

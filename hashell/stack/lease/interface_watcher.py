@@ -57,7 +57,7 @@ class InterfaceWatcher:
         self._begin()
 
     def follow(self, addresses: tuple[str, ...]) -> None:
-        """Set the virtual IPs of a resource manager that does not report its starts."""
+        """Set the virtual IPs to watch for on interfaces, for a resource manager that does not report their starts."""
         if addresses != self._wanted:
             self._wanted = addresses
             self._begin()

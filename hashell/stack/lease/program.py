@@ -33,10 +33,11 @@ _SOLICITATION, _ADVERTISEMENT = 135, 136
 
 
 def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool = False) -> bytes:
-    """Return the filter's bytecode for two map descriptors.
+    """Return the eBPF bytecode of the fencing lease's packet filter.
 
-    `words` begins with the deadline and the epoch; `addresses` has each address's start epoch. `ethernet`: packets have
-    an Ethernet header. `bridged`: forwarded packets are other hosts' and always pass.
+    `words` is the descriptor of the map with the deadline and the epoch, and `addresses` of the map with each address's
+    start epoch. `ethernet`: packets have an Ethernet header. `bridged`: forwarded packets are other hosts' and always
+    pass.
     """
     a = Assembler()
     a.copy(R6, R1)
@@ -101,7 +102,10 @@ def _find_protocol(a: Assembler, ethernet: bool) -> None:
 
 
 def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
-    """Emit code that copies packet bytes at R7 + `place` to the stack. A packet that is too short passes."""
+    """Emit eBPF code that copies packet bytes, at an offset from the network header, to the stack.
+
+    A packet that is too short is allowed through.
+    """
     a.copy(R1, R6)
     a.copy(R2, R7)
     a.add(R2, place)
@@ -115,7 +119,10 @@ def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
 
 
 def _emit_verdict(a: Assembler, words: int, addresses: int, other: str, hidden: str) -> None:
-    """Emit the verdict for the address on the stack; jump to `other` if it is unknown, `hidden` if HIDDEN."""
+    """Emit eBPF code that passes or drops a packet by the lease state of the IP address on the stack.
+
+    It jumps to the label `other` for an unknown address, and to `hidden` for one whose ARP replies are suppressed.
+    """
     a.map(R1, addresses)
     a.copy(R2, FP)
     a.add(R2, _KEY)

@@ -24,7 +24,10 @@ _PROBLEM = re.compile(r"(?i)(?:err|error|crit|warn|warning|ocf-exit-reason):")
 
 @dataclass
 class _Period:
-    """The messages that one recurring operation has logged since `start`, without their numbers."""
+    """The messages that a recurring operation has logged recently, kept to suppress repeats.
+
+    Numbers in the messages are ignored in the comparison.
+    """
 
     start: float
     outcome: tuple[int, int]
@@ -32,7 +35,7 @@ class _Period:
 
 
 class AgentLog:
-    """Bounds the output of each action, and drops the repetitions of recurring operations."""
+    """Limits how much agent output is logged per action, and suppresses repeats from recurring operations."""
 
     def __init__(self) -> None:
         self._periods: dict[tuple[str, str, float], _Period] = {}
@@ -68,7 +71,10 @@ def _fingerprint(line: str) -> int:
 
 
 def _choose_level(line: str) -> int:
-    """ERROR is reserved for the daemon's own failures: agents also log errors when a probe finds nothing."""
+    """Return the log level for a line of agent output: WARNING if it reports a problem, otherwise INFO.
+
+    ERROR is reserved for the daemon's own failures: agents also log errors when a probe finds nothing.
+    """
     return logging.WARNING if _PROBLEM.match(line) else logging.INFO
 
 

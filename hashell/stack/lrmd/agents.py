@@ -62,7 +62,7 @@ class AgentRuns:
         task.add_done_callback(lambda done: self._ended(run, done))
 
     def _ended(self, run: int, task: asyncio.Task[None]) -> None:
-        """Report the result of a task that ended without doing so, such as one cancelled before it began."""
+        """Handle an agent task that ended without a result, by reporting its cancellation or its exception."""
         if self._tasks.get(run) is task:
             if task.cancelled():
                 self._finish(run, OperationResult(0, ExecStatus.CANCELLED))

@@ -27,7 +27,7 @@ class FenceResources:
     """Runs stonith-class jobs. A device counts as running from a successful start until a stop or fencer loss."""
 
     def __init__(self, settings: NodeSettings, on_lost: Callable[[], None]) -> None:
-        """`on_lost()` is called when the fencer disconnects while devices are running."""
+        """Start with no fence devices running. `on_lost()` is called if the fencer disconnects while some are."""
         self._settings = settings
         self._on_lost = on_lost
         self._client: FencerClient | None = None

@@ -37,7 +37,7 @@ class Queues:
         self._timed: dict[str, tuple[Resource, QueuedOperation]] = {}  # resource and operation by timer name
 
     def next_serial(self) -> int:
-        """Return a new run number."""
+        """Return a new unique number that identifies an agent execution."""
         self._serial += 1
         return self._serial
 
@@ -150,7 +150,10 @@ class Queues:
         return effects
 
     def cancel(self, resource: Resource, op: QueuedOperation) -> list[Effect]:
-        """Cancel one operation: a running one is killed and reported at its end, another is reported now."""
+        """Cancel a resource operation, killing its agent if it is running.
+
+        The cancellation is reported when the agent exits, or at once if none is running.
+        """
         if op.cancelled:
             return []
         op.cancelled = True
@@ -181,7 +184,7 @@ class Queues:
         return effects
 
     def check_invariants(self) -> None:
-        """Raise AssertionError if the state violates the module's rules."""
+        """Raise AssertionError if the resources' operation queues are inconsistent."""
         for name, resource in self.resources.items():
             assert name == resource.id
             keys = [(op.action, op.interval_ms) for op in resource.recurring()]

@@ -195,7 +195,10 @@ class RingNode:
         return self._take()
 
     def reconfigure(self, config: RingConfig) -> None:
-        """Adopt a changed configuration; node id and MTU stay as they were at the start. Use through call()."""
+        """Apply changed Totem and quorum settings, except for the node id and MTU, which need a restart.
+
+        Run it through `RingNode.call`, which returns the resulting effects.
+        """
         self.config = config
         self._apply_timing()
         if self.votes and config.votes:
@@ -229,7 +232,7 @@ class RingNode:
 
     @property
     def members(self) -> tuple[int, ...]:
-        """Node ids of the last completed synchronisation, ascending; () before the first."""
+        """The ring members' node ids in ascending order, as of the last service synchronisation; () before it."""
         return self.quorum.members
 
     @property
@@ -260,7 +263,7 @@ class RingNode:
         assert self.quorum.ring == NO_RING or self.node_id in self.quorum.members
 
     def call(self, function: Callable[[], Any]) -> list[Effect]:
-        """Run `function`, which modifies a service, and return the resulting effects."""
+        """Run a callback that changes a service such as cmap or votequorum, and return the effects it produced."""
         function()
         self.sync.poke()
         return self._take()
@@ -312,7 +315,7 @@ class RingNode:
     # -------------------------------------------------------------- internals
 
     def _is_merged_majority(self, members: tuple[int, ...]) -> bool:
-        """Return whether `members` is a majority although no majority came from a single previous ring.
+        """Return whether a new ring has a majority of the nodes only because minority partitions merged.
 
         In that case a restarted member may until just now have shared a ring with another node, whose loss no current
         member would notice.
@@ -359,7 +362,7 @@ class RingNode:
         self.totem.want_token()
 
     def _park_unsent(self) -> None:
-        """Switch the packer to the synchronisation stream until this ring is synchronised."""
+        """Hold back unsent client messages until the services have synchronised after a membership change."""
         self.packer.synchronising = True
 
     def _sync_finished(self) -> None:

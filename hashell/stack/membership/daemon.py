@@ -106,7 +106,7 @@ def is_local(address: str, names: NameResolver) -> bool:
 
 
 def load(settings: NodeSettings, names: NameResolver) -> EffectiveConfig:
-    """Load this node's effective configuration from corosync.conf. Raises HashellError or NamesUnknown."""
+    """Load this node's effective configuration from corosync.conf. Raises HashellError or NameNotResolved."""
     conf = read_conf(settings)
     barriers = RingStorage(settings.ring_dir, local_node(settings, conf, names).nodeid)
     loaded = _derive(settings, conf, barriers.expected_votes(), names)

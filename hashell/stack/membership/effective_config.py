@@ -236,7 +236,10 @@ _NOT_SHOWN = ("netmtu", "token_coefficient")
 
 
 def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> dict[str, CmapValue]:
-    """Return the cmap keys added at runtime: effective values and keys that clients expect (section 6.4)."""
+    """Return the cmap keys added at runtime: effective settings, and keys that Corosync's clients expect.
+
+    See docs/reference/totem.md 6.4.
+    """
     effective = compute_totem_values(conf, len(facts_nodes))
     prefix = "runtime.config.totem."
     keys = {f"{prefix}{k}": number(CmapType.U32, v) for k, v in effective.items() if k not in _NOT_SHOWN}

@@ -98,7 +98,7 @@ class QuorumChanged(Effect):
 
 @dataclass(frozen=True, slots=True)
 class VotesNodelist(Effect):
-    """Votequorum: the new membership, early in its synchronisation step."""
+    """Notify votequorum clients of a new ring's members, early in that service's synchronisation."""
 
     ring: tuple[int, int]
     members: tuple[int, ...]
@@ -161,7 +161,7 @@ class ChangeKey(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AskShutdown(Effect):
-    """cfg: ask these tracking clients whether this node may stop."""
+    """Ask the clients that subscribed to shutdown requests whether this node may stop."""
 
     clients: tuple[int, ...]
     flags: int

@@ -12,7 +12,7 @@ _MINUTES_PER_OUTLIER = 20  # one in this many minutes is dropped as an outlier
 
 
 class LatencyHistory:
-    """The longest delay in each minute of the last hour, of the process or of something that it waits for."""
+    """Records the longest measured delay, such as scheduling latency, in each minute of the last hour."""
 
     def __init__(self) -> None:
         self._worst: dict[int, float] = {}

@@ -87,7 +87,7 @@ class LeaseHolder:
         self._tick()
 
     def _open(self, get: Callable[[Path], Filter | None]) -> None:
-        """Open the kernel filter with `get`. On failure, record the error as the reason for having no lease."""
+        """Open or create the kernel's lease filter, and record any error as the reason why this node has no lease."""
         try:
             check_clock()
             self._filter = found = get(pin_directory())

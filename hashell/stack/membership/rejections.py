@@ -1,4 +1,7 @@
-"""The senders whose packets are being rejected now. Unlike the counters, this ends when the cause is fixed."""
+"""Tracking of the source addresses whose packets the membership daemon recently rejected.
+
+Unlike the cumulative counters, an entry expires once the cause is fixed.
+"""
 
 from __future__ import annotations
 
@@ -22,5 +25,5 @@ class Rejections:
             del self._latest[next(iter(self._latest))]
 
     def list_recent(self, now: float) -> dict[str, str]:
-        """Return the kind of each recent rejection by source address."""
+        """Map each source address whose packets were recently rejected to the kind of error."""
         return {source: kind for source, (kind, when) in self._latest.items() if now - when < _RECENT}

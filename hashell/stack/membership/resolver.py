@@ -12,7 +12,7 @@ from contextlib import suppress
 
 
 class NameNotResolved(Exception):
-    """A host name has not been resolved yet. Reload the file after `Names.ask`."""
+    """A host name is not in the lookup cache yet. Call `NameResolver.ask`, then reload corosync.conf."""
 
 
 class NameResolver:
@@ -24,9 +24,9 @@ class NameResolver:
         self._wanted: dict[tuple[str, int], None] = {}  # names requested since the last refresh
 
     def address(self, name: str, family: int = socket.AF_UNSPEC) -> str:
-        """Return the first address of `name`.
+        """Return the first IP address of a host name.
 
-        Raises OSError or ValueError if it does not resolve, and NamesUnknown if it has not been looked up yet.
+        Raises OSError or ValueError if it does not resolve, and NameNotResolved if it has not been looked up yet.
         """
         with suppress(OSError, ValueError):
             return _look_up(name, family, socket.AI_NUMERICHOST)
@@ -42,7 +42,7 @@ class NameResolver:
         return found
 
     def has_pending_lookups(self) -> bool:
-        """Return whether any name was requested since the last refresh, so that its address may be outdated."""
+        """Return whether any host name was used since the cache was last refreshed, and needs a new lookup."""
         return bool(self._wanted)
 
     async def ask(self) -> bool:

@@ -1,4 +1,7 @@
-"""Timers for the token path: restarting one costs a dictionary write, not a new timer handle."""
+"""Timers that are cheap to restart, for timeouts that every Totem token resets.
+
+A restart costs a dictionary write, not a new event loop timer.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ class LazyTimers:
         return deadline is not None and self._loop.time() > deadline + self.GRAIN
 
     def catch_up(self, name: str) -> None:
-        """Fire a timer now, before its turn in the loop."""
+        """Fire a pending timer immediately, without waiting for the event loop."""
         handle = self._handles.pop(name, None)
         if handle is not None:
             handle.cancel()

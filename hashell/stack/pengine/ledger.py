@@ -137,12 +137,12 @@ class Ledger:
         self.add(Kind.PROMOTED_WITH, instance, node, change, coloc.id, coloc.primary)
 
     def ordering(self, order: Ordering) -> None:
-        """Record that `order` comes from the rsc_order being unpacked, if there is one."""
+        """Record which `rsc_order` constraint produced an ordering, if one is currently being parsed."""
         if self.order_id:
             self.orders.append((self.order_id, order))
 
     def lost(self, action: Action, flag: int, cause: Action | None, id: str = "") -> None:
-        """Record that the action's `flag` was cleared because of the action `cause` or the colocation `id`."""
+        """Record which other action or colocation caused an action to lose a flag such as runnable or optional."""
         self.losses.append(ClearedFlag(action, flag, cause, id))
 
     def mark(self) -> int:

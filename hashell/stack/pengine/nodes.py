@@ -40,7 +40,7 @@ def is_node_available(node: Node, guest: bool = False) -> bool:
 
 
 def is_usable(entry: ScoredNode | None, guest: bool = False) -> bool:
-    """Return whether the entry's node can run resources and its score is not negative."""
+    """Return whether a candidate node can run resources and has a non-negative score."""
     return entry is not None and entry.score >= 0 and is_node_available(entry.node, guest)
 
 
@@ -78,7 +78,7 @@ def utilization_value(table: dict[str, str], name: str) -> int:
 
 
 def compare_capacity(one: Node, two: Node) -> int:
-    """Compare two nodes' free capacity. The result is negative if `one` leads in more utilization attributes."""
+    """Compare two nodes' free capacity. The result is negative if the first leads in more attributes."""
     result = 0
     for name in one.utilization:
         a, b = utilization_value(one.utilization, name), utilization_value(two.utilization, name)
@@ -91,7 +91,10 @@ def compare_capacity(one: Node, two: Node) -> int:
 
 
 def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
-    """Compare two nodes for placement. The result is negative if `one` is preferred (section 6.3)."""
+    """Compare two nodes for resource placement. The result is negative if the first is preferred.
+
+    See docs/reference/scheduler-actions.md 6.3.
+    """
     a = one.score if is_node_available(one.node) else -INF
     b = two.score if is_node_available(two.node) else -INF
     if a != b:

@@ -44,7 +44,10 @@ def role_of(rsc: Resource, current: bool) -> int:
 
 
 def location_nodes(rsc: Resource, which: int) -> list[Node]:
-    """Return the distinct nodes where the resource's primitives are ACTIVE, ASSIGNED or PENDING, as `which` selects."""
+    """Return the distinct nodes on which a resource's primitives are active, assigned or pending.
+
+    `which` selects the states that count: ACTIVE, ASSIGNED or PENDING.
+    """
     found: dict[str, Node] = {}
     _collect_nodes(rsc, which, found)
     return list(found.values())
@@ -65,7 +68,7 @@ def _collect_nodes(rsc: Resource, which: int, found: dict[str, Node]) -> None:
 
 
 def single_location(rsc: Resource, which: int) -> Node | None:
-    """Return the resource's node if `location_nodes` finds exactly one, otherwise None."""
+    """Return the only node on which a resource is located, or None if there are none or several."""
     if rsc.variant == Variant.PRIMITIVE and which == ASSIGNED:
         return rsc.next_node
     nodes = location_nodes(rsc, which)
@@ -146,7 +149,10 @@ def is_known_on(rsc: Resource, node: Node) -> bool:
 
 
 def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
-    """Return whether the instance is unblocked, has `role` (UNKNOWN for any) and is only on `node` (section 7.5)."""
+    """Return whether a clone instance is located only on the given node, has the given role and is not blocked.
+
+    Role.UNKNOWN matches any role. See docs/reference/scheduler-actions.md 7.5.
+    """
     if role != Role.UNKNOWN and role != role_of(rsc, current):
         return False
     if has_flag_recursive(rsc, "blocked"):
@@ -155,10 +161,10 @@ def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> boo
 
 
 def node_attribute(node: Node, name: str, target: str | None, assigned: bool = False) -> str | None:
-    """Return a node attribute's value, or None if unset.
+    """Return a node attribute's value, or None if it is unset.
 
-    For a guest node with `target` "host", read it from the current or `assigned` host
-    (docs/reference/scheduler-model.md 7.6).
+    If `target` is "host", a guest node uses the attribute of the node that hosts it now, or that will host it if
+    `assigned` is true (docs/reference/scheduler-model.md 7.6).
     """
     if target is None or target.lower() != "host" or not node.is_guest():
         return node.attrs.get(name)

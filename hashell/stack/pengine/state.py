@@ -56,7 +56,7 @@ class Node:
         return ScoredNode(self, self.score, self.probe_mode)
 
     def is_guest(self) -> bool:
-        """Return whether this is a guest or bundle node, meaning that its connection has a launcher."""
+        """Return whether this is a guest or bundle node, which runs inside a VM or container resource."""
         return self.remote is not None and self.variant == NodeVariant.REMOTE and self.remote.launcher is not None
 
     def is_remote(self) -> bool:
@@ -343,7 +343,10 @@ class Colocation:
 
 
 class Ordering:
-    """One ordering relation before it is applied to actions. Tasks are action keys or None."""
+    """A rule that one action must precede another, before it is resolved to scheduled actions.
+
+    `task1` and `task2` are operation keys or None.
+    """
 
     __slots__ = ("flags", "rsc1", "task1", "action1", "rsc2", "task2", "action2")
 
@@ -376,7 +379,10 @@ class TicketConstraint:
 
 
 class Relation:
-    """One end of an applied ordering, in Action.before (inputs) or Action.after."""
+    """An edge in the action graph: a preceding or following action, and the flags of the ordering.
+
+    Edges are stored in `Action.before` and `Action.after`.
+    """
 
     __slots__ = ("action", "flags", "graphed")
 
@@ -387,7 +393,7 @@ class Relation:
 
 
 class Action:
-    """A planned, possible or implied action."""
+    """An operation that the scheduler considers for a transition, such as starting a resource."""
 
     __slots__ = (
         "id", "key", "task", "node", "rsc", "flags", "meta", "extra", "needs", "reason", "priority", "before",

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class IdRef:
-    """A tag or template: its id and the ids that belong to it, unique and in order."""
+    """A CIB tag or resource template, with the ordered, unique ids of the objects that it stands for."""
 
     def __init__(self, id: str) -> None:
         self.id = id

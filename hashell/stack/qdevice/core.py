@@ -67,17 +67,17 @@ class QdeviceConfig:
 
 @dataclass(frozen=True, slots=True)
 class Connect(Effect):
-    """Connect to corosync-qnetd, then call the core's `connected` or `closed`."""
+    """An instruction to connect to corosync-qnetd, then call `Qdevice.connected` or `Qdevice.closed`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Close(Effect):
-    """Close the connection without calling the core's `closed`."""
+    """An instruction to close the connection to corosync-qnetd, without calling `Qdevice.closed`."""
 
 
 @dataclass(frozen=True, slots=True)
 class StartTls(Effect):
-    """Start TLS on the connection, then call the core's `secured` or `closed`."""
+    """An instruction to start TLS with corosync-qnetd, then call `Qdevice.secured` or `Qdevice.closed`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ class Send(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CastVote(Effect):
-    """Send votequorum the device's heartbeat and its vote for this ring."""
+    """An instruction to send votequorum the quorum device's heartbeat and its vote for a membership."""
 
     yes: bool
     ring: RingIdPair
@@ -95,8 +95,9 @@ class CastVote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class RunHeuristics(Effect):
-    """Run the heuristics commands, cancelling any earlier run, then call the core's `heuristics_finished` with
-    `number`.
+    """An instruction to run the quorum device's heuristics commands, cancelling any earlier run.
+
+    The result goes to `Qdevice.heuristics_finished`, with `number` identifying the run.
     """
 
     number: int
@@ -104,7 +105,10 @@ class RunHeuristics(Effect):
 
 
 class Qdevice:
-    """The quorum device of one node. Each input returns a list of effects; timers are identified by name."""
+    """The state machine of a node's quorum device.
+
+    Each event handler returns the I/O actions (effects) for the daemon to perform. Timers are identified by name.
+    """
 
     def __init__(self, config: QdeviceConfig) -> None:
         self.config = config
@@ -192,7 +196,7 @@ class Qdevice:
         return self._take()
 
     def nodelist(self, ring: RingIdPair, members: tuple[int, ...]) -> list[Effect]:
-        """Handle a new ring, on which votequorum awaits the device's vote."""
+        """Handle a new cluster membership, for which votequorum awaits the quorum device's vote."""
         self.ring, self.members = ring, members
         if self.state is State.RUNNING:
             self._stop_vote()

@@ -206,7 +206,10 @@ class QdeviceDaemon(Daemon[Qdevice]):
             self.perform(core.quorum(bool(event.quorate), event.nodes))
 
     def _changed(self, change: cmap.Notify) -> None:
-        """Reload a changed nodelist, or exit if the device was removed, which the restarted daemon then detects."""
+        """Handle a cmap change: reload the node list, or exit if the quorum device's model setting changed.
+
+        The restarted daemon then detects whether the device was removed.
+        """
         if change.name.rstrip(b"\0") == _MODEL.encode():
             self._lost()
         else:

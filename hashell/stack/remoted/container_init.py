@@ -20,7 +20,10 @@ _HANDLED_SIGNALS = (signal.SIGCHLD, *_PASSED_ON)
 
 
 def prepare(environment: MutableMapping[str, str], pid: int, path: str = SETTINGS) -> bool:
-    """Load the container settings if applicable, and return whether to act as init."""
+    """Return whether this process should act as the container's init, according to PCMK_remote_pid1.
+
+    If so, or if that variable is `vars`, also load the container's settings file into the environment.
+    """
     wish = environment.get("PCMK_remote_pid1", "default")
     first = wish == "full" or (wish == "default" and pid == 1)
     if first or wish == "vars":

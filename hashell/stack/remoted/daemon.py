@@ -86,7 +86,7 @@ class RemoteNodeDaemon(ExecutorBase):
             self.actions[effect] = self._route_effect(effect)
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
-        """Exclude fence devices, which need a cluster node's fencer."""
+        """Return the agent classes that a remote node supports: all but fence agents, which need a fencer."""
         return [found for found in classes if not is_fence_agent(found.name)]
 
     # -- lifecycle -------------------------------------------------------------------------------------------
@@ -199,7 +199,7 @@ class RemoteNodeDaemon(ExecutorBase):
             self._hosts[host].stream.send(with_remote_header(element, NOTIFY))
 
     def _route_effect(self, kind: type[Effect]) -> Any:
-        """Return an action for effects of this kind that reaches cluster nodes as well as local clients."""
+        """Return a handler that delivers executor replies or events to a local client or a connected cluster node."""
         local = self.actions[kind]
 
         def act(effect: Any) -> None:

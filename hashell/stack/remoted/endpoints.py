@@ -28,7 +28,7 @@ _NOT_HERE = "pacemakerd"
 
 
 class RelayGate(Gate):
-    """Authorizes requests for relaying.
+    """Authorizes local IPC requests on a remote node before they are forwarded to the cluster.
 
     Root may send anything, including requests that only a newer cluster knows. Other users have the rights of a
     haclient member. The cluster applies ACLs, with this node's name as the user.

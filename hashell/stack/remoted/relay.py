@@ -23,7 +23,7 @@ _HELD = 500
 
 
 class Program(Protocol):
-    """The local end of a session, usually an IPC client."""
+    """A program on the remote node whose requests are proxied to the cluster, usually an IPC client."""
 
     def respond(self, request: Request, element: etree._Element) -> None: ...
 

@@ -49,7 +49,10 @@ def store(files: dict[str, str], folder: Path) -> None:
 
 
 class SchemaRequest:
-    """A one-time request for the schemas newer than `known`, which are passed to `on_files`."""
+    """A one-time request to the cluster for CIB schemas that are newer than the remote node's own.
+
+    The callback `on_files` receives the schema files.
+    """
 
     def __init__(self, relay: Relay, known: str, pid: int, on_files: Callable[[dict[str, str]], None]) -> None:
         self._relay = relay

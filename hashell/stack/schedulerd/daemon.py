@@ -126,7 +126,10 @@ class SchedulerDaemon(Daemon[None]):
         return answer, int(now)
 
     async def _answer_background_request(self, client: Client, message: etree._Element, cib: etree._Element) -> None:
-        """Answer a background request without saving its input, or reply without a graph if real requests wait."""
+        """Answer a low-priority scheduling request, such as for a failover plan, without saving its input.
+
+        If requests for real transitions are waiting, reply without a transition graph.
+        """
         graph: etree._Element | None = None
         self._considered = message
         if not self._newest:
@@ -151,7 +154,7 @@ def _schedule(cib: etree._Element, now: float, number: int) -> tuple[Schedule, e
 
 
 def _series(result: Schedule) -> str:
-    """Return the file series for a result's input: pe-error, pe-warn or pe-input."""
+    """Return the file name prefix under which to save a scheduler input: pe-error, pe-warn or pe-input."""
     worst = {message.severity for message in result.messages}
     if Severity.ERROR in worst:
         return "pe-error"

@@ -36,9 +36,10 @@ class InputStore:
         self._counted = ("", 0)  # series of the reserved file, and its next number
 
     def reserve(self, cib: etree._Element, series: str, limit: int) -> str:
-        """Return the path for an input in a series of at most `limit` files, or '' if it will not be saved.
+        """Return the path at which to save a scheduler input (a CIB), or '' if it will not be saved.
 
-        An input that differs from the previous one only in its date gets the same path.
+        A file series has at most `limit` files. An input that differs from the previous one only in its date gets the
+        same path.
         """
         self._counted = ("", 0)
         if limit == 0:
@@ -57,7 +58,10 @@ class InputStore:
         return self._last_name
 
     def write(self, cib: etree._Element, made: int = 0) -> None:
-        """Write an input to its reserved path unless it is already saved, with `made` as its `execution-date`."""
+        """Write a scheduler input (a CIB) to its reserved path, unless it is already saved.
+
+        The timestamp `made` is stored as its `execution-date`.
+        """
         series, following = self._counted
         if not series:
             return

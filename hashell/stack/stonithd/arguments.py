@@ -17,9 +17,9 @@ _OUTLET_NAMES = ("port", "plug")
 
 
 def agent_action(params: Mapping[str, str], action: str) -> str:
-    """Return the action that the agent is called with when the device is asked for `action`.
+    """Map a requested fencing action to the one passed to the fence agent, applying the device's overrides.
 
-    `action=off` keeps a fenced node off, as in Pacemaker 2. Other values of that parameter are ignored, as in
+    The device parameter `action=off` keeps a fenced node off, as in Pacemaker 2. Other values are ignored, as in
     Pacemaker 3: with `status` or `on`, a running node would count as fenced.
     """
     default = "off" if action == "reboot" and params.get("action") == "off" else action
@@ -50,7 +50,11 @@ def agent_arguments(
 
 
 def _host_arguments(params: Mapping[str, str], declared: Collection[str]) -> list[str]:
-    """Return the parameters that select the outlet: no second name is added beside a configured one."""
+    """Return the names of the fence agent parameters, such as `plug`, that identify the node to fence.
+
+    `pcmk_host_argument` takes precedence, then parameters that are already configured, then one that the agent
+    declares.
+    """
     if explicit := params.get("pcmk_host_argument"):
         return [] if explicit.lower() == "none" else [explicit]
     names = [name for name in _OUTLET_NAMES if name in declared]

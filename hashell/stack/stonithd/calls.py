@@ -65,7 +65,7 @@ def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:
 
 @dataclass(frozen=True)
 class Call:
-    """One command of a client."""
+    """A client's request to the fencer, with the ids needed to reply to it."""
 
     client: str
     request_id: int

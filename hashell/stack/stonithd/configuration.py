@@ -49,7 +49,7 @@ class FencingConfiguration:
 
 
 def concerns_fencing(notification: etree._Element) -> bool:
-    """Whether a CIB change notification touches anything that read_configuration reads."""
+    """Return whether a CIB change notification may affect the fencing configuration."""
     for change in notification.iter("change"):
         path = change.get("path") or ""
         if change.get("operation") == "move":
@@ -62,7 +62,10 @@ def concerns_fencing(notification: etree._Element) -> bool:
 
 
 def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingConfiguration:
-    """Return the fencing configuration for node `local` at `wall` (epoch seconds), without modifying the CIB."""
+    """Read one node's fencing configuration from the CIB, without modifying the CIB.
+
+    Rules are evaluated at the time `wall`, in epoch seconds.
+    """
     copy = deepcopy(cib)
     status = copy.find("status")
     if status is not None:

@@ -102,7 +102,10 @@ def handle_action_result(drive: OwnedOperation, host: str, outcome: Outcome) -> 
 
 
 def handle_total_timeout(drive: OwnedOperation, timed_out: Outcome) -> list[Effect]:
-    """End an operation whose time for all levels has passed. A node that only failed to power on again is fenced."""
+    """End a fencing operation whose overall timeout has expired.
+
+    It still succeeds if the target was powered off and only powering it on again is outstanding.
+    """
     return end(drive, SUCCESS if _is_powering_back_on(drive) else timed_out)
 
 
@@ -129,10 +132,10 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
 
 
 def covers_current_loss(drive: OwnedOperation, ring: MembershipView) -> bool:
-    """Return whether this operation covers the target's current absence, so a repeated request can share it.
+    """Return whether a repeated request to fence a node can safely reuse the operation in progress.
 
-    It does if the target left after the action was delegated and has not returned. Otherwise the loss may be a later,
-    unfenced one. An operation that has not started yet covers every earlier loss.
+    It can if the operation has not started, or if it uses no fencing levels and the target has left and not rejoined
+    since the action was delegated. Otherwise the request may concern a later failure of the node.
     """
     if not drive.started:
         return True
@@ -154,12 +157,12 @@ def _first_phase(drive: OwnedOperation) -> str:
 
 
 def _phases(drive: OwnedOperation, level: list[str]) -> tuple[str, ...]:
-    """Return the actions that the devices of a level carry out, in order."""
+    """Return the sequence of actions that a fencing level's devices perform, such as `off` and then `on`."""
     return ("off", "on") if drive.op.action == "reboot" and len(level) > 1 else (drive.op.action,)
 
 
 def _is_powering_back_on(drive: OwnedOperation) -> bool:
-    """Return whether a split reboot is in its `on` phase, so the target is already fenced."""
+    """Return whether a reboot performed as `off` and `on` has reached `on`, so the target is already fenced."""
     return drive.phase == "on" and drive.op.action == "reboot"
 
 
@@ -182,7 +185,7 @@ def _start(drive: OwnedOperation) -> list[Effect]:
 
 
 def _next_step(drive: OwnedOperation) -> str | None:
-    """Return the next device to use, or None if the phase is complete."""
+    """Return the next fence device to run the current action on, or None if all have completed it."""
     steps = drive.steps
     while drive.position < len(steps) and (drive.phase, steps[drive.position]) in drive.done:
         drive.position += 1
@@ -190,7 +193,7 @@ def _next_step(drive: OwnedOperation) -> str | None:
 
 
 def _choose(drive: OwnedOperation, device: str) -> PeerAnswer | None:
-    """Return the best peer not yet tried for the device, or None."""
+    """Return the best peer to run a fence device among those not yet tried, or None."""
 
     def fits(answer: PeerAnswer, verified: bool | None) -> bool:
         if (drive.phase, device) in answer.tried:
@@ -212,7 +215,7 @@ def _choose(drive: OwnedOperation, device: str) -> PeerAnswer | None:
 
 
 def _advance(drive: OwnedOperation) -> list[Effect]:
-    """Delegate the next action, fall back to another level, or end the operation."""
+    """Advance a fencing operation: send a peer the next action, try another fencing level, or finish."""
     if drive.resetting:
         return []
     if not drive.done and (outcome := drive.needless()) is not None:
@@ -241,7 +244,10 @@ def _advance(drive: OwnedOperation) -> list[Effect]:
 
 
 def _failure(drive: OwnedOperation) -> Outcome:
-    """Return the result when nothing is left to try. Without levels a late failure is a timeout, as in Pacemaker."""
+    """Return the failure to report for a fencing operation that has no devices or peers left to try.
+
+    Without fencing levels, a failure after the deadline is reported as a timeout, as in Pacemaker.
+    """
     if drive.last is None:
         return NO_DEVICE
     if drive.overdue and not drive.levels and drive.op.delegate:
@@ -274,7 +280,10 @@ def _device_time(drive: OwnedOperation, offer: Offer, phase: str) -> int:
 
 
 def _requested_delay(drive: OwnedOperation, offers: list[Offer]) -> int:
-    """Return st_delay for the next order: seconds to add to the device's own delay, or -1 to disable that too."""
+    """Return the `st_delay` value for the next fencing command sent to a peer.
+
+    It is the seconds to add to the device's configured delay, or -1 to disable all delays.
+    """
     if drive.done and not any(offer.delays.get(drive.phase) for offer in offers):
         return -1  # the same as 0 here, and what release 1.0.0 understands in place of CONTINUES
     first = not drive.done and not drive.again and drive.level == min(drive.levels, default=0)

@@ -9,7 +9,7 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
 Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those
-that we own (`Drive`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers.
+that we own (`OwnedOperation`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers.
 `InputContext` brings time, an unused id and a random number into each input.
 """
 
@@ -54,7 +54,10 @@ _UNKNOWN = 76
 
 
 class Fencer(Operations):
-    """The fencer of node `local`. `told` holds the watchdog timeouts that its predecessor saved (`KeepTold`)."""
+    """The state machine of one node's fencer.
+
+    `local` is the node's name. `told` holds the nodes' watchdog timeouts, as saved by the previous fencer process.
+    """
 
     def __init__(
         self, local: str, told: Mapping[str, int | None] = MappingProxyType({}), process: Process | None = None
@@ -251,7 +254,7 @@ class Fencer(Operations):
         return self._quorate and node not in self._ring
 
     def set_timing(self, ring: RingTiming, at: InputContext) -> None:
-        """Adopt the membership timeouts, on which the wait for a watchdog depends."""
+        """Update the membership timeouts, which determine how long to wait for a lost node's watchdog reset."""
         self._selves.set_timing(ring, at.now)
 
     def members(
@@ -337,7 +340,7 @@ class Fencer(Operations):
         return self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_fence(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        """Execute a fencing action that the operation's owner delegated to this node."""
+        """Execute a fencing action that the coordinating fencer has delegated to this node."""
         if self._process.has_rebooted_since(element.get(messages.MARK)):
             return [SendPeer(messages.execution_reply(element, "", ALREADY_REBOOTED), sender)]
         op = self.history.ops.get(element.get("st_remote_op") or "")
@@ -346,7 +349,7 @@ class Fencer(Operations):
         return self._execution.fence(element, op, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_relay(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        """Take ownership, under a new id, of a peer's request to fence that peer itself."""
+        """Start coordinating the fencing of a peer that asked to be fenced, under a new operation id."""
         inner = find_data(element, "st_target")  # Pacemaker passes its client's request on as it is
         data = element if inner is None else inner
         target, action = data.get("st_target") or "", data.get("st_device_action") or ""
@@ -362,7 +365,7 @@ class Fencer(Operations):
         return self._own(op, element, data, relay)
 
     def _peer_timeout(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        """Pass the owner's timeout on to clients whose request was relayed to it or merged with its operation."""
+        """Forward a peer's updated timeout for a fencing operation to the local clients that wait for it."""
         op = self.history.ops.get(element.get("st_remote_op") or "")
         if sender == self.local or op is None or not op.pending:
             return []

@@ -201,7 +201,7 @@ class FencerDaemon(Daemon[Fencer]):
         task.add_done_callback(lambda _: self._forget(asked.run, task))
 
     def _forget(self, run: int, task: asyncio.Task[None]) -> None:
-        """Forget a finished task, unless a retry of the same run has replaced it."""
+        """Stop tracking a finished fence agent task, unless a retry has already replaced it."""
         if self._runs.get(run) is task:
             del self._runs[run]
 

@@ -91,7 +91,7 @@ class Device:
             return 1
 
     def same_as(self, agent: str, params: dict[str, str]) -> bool:
-        """Whether a registration with these parameters changes nothing."""
+        """Return whether the device already has the given agent and parameters, ignoring meta parameters."""
         return self.agent == agent and _without_meta_params(self.params) == _without_meta_params(params)
 
     def host_check(self) -> HostCheck:
@@ -106,7 +106,7 @@ class Device:
         return HostCheck.STATUS if Support.STATUS in self.support else HostCheck.NONE
 
     def names(self, target: str) -> bool:
-        """Return whether the device's static list, or the list last printed by its agent, covers the node."""
+        """Return whether a node is in the device's configured host list or in its agent's last `list` output."""
         name, listed = target.lower(), {entry.lower() for entry in self.targets}
         if self.host_check() == HostCheck.STATIC:
             return name in listed or name in self.aliases
@@ -136,7 +136,10 @@ class Device:
         return (min(base, largest), largest) if largest else (base, base)
 
     def start_delay(self, action: str, target: str, requested: int, chance: int) -> int:
-        """Return the seconds to delay the action. A `requested` of -1 disables delays; `chance` is random and >= 0."""
+        """Return the seconds to wait before a fencing action: the requested delay plus the device's own.
+
+        A requested delay of -1 disables both. `chance` is a non-negative random number that selects the random part.
+        """
         if requested < 0:
             return 0
         base, largest = self.delays(action, target)
@@ -162,7 +165,10 @@ class Device:
         return not itself or allow_self
 
     def options(self, action: str, target: str, nodeid: str) -> list[tuple[str, str]]:
-        """Return the agent's stdin arguments (section 5.2); `nodeid` is '' if the target's id is unknown."""
+        """Return the arguments to pass to the fence agent on stdin (docs/reference/daemons.md 5.2).
+
+        `nodeid` is '' if the target's id is unknown.
+        """
         declared = [parameter.name for parameter in self.meta.parameters] if self.meta else []
         if self.agent == "fence_legacy" or not self.agent.startswith("fence_"):
             declared = []  # cluster-glue plugins take the node's name; their `port` is a network port

@@ -12,10 +12,10 @@ from hashell.stack.stonithd.device import Support
 
 @dataclass(frozen=True)
 class Offer:
-    """A device offered by a peer, with its timeout (None for the request's) and maximum delay per action.
+    """A fence device that a peer can use on the target, with its timeout and maximum delay per action.
 
-    `barred` are the actions that the peer may not or cannot run on the target. A device that `unfences` must run `on`
-    before the target can start resources.
+    A timeout of None means that the request's applies. `barred` lists the actions that the peer may not or cannot run.
+    If `unfences` is true, the device must run `on` before the target can start resources.
     """
 
     id: str

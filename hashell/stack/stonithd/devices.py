@@ -56,7 +56,7 @@ class _Agent:
 
 
 class DeviceTable:
-    """The fence devices registered on node `local`."""
+    """The fence devices registered on the local node."""
 
     def __init__(self, local: str, runs: RunQueue) -> None:
         self.local = local
@@ -133,7 +133,10 @@ class DeviceTable:
         return [FetchMetadata(AgentId("stonith", "", device.agent)), CancelTimer(f"meta:{device.agent}")]
 
     def agent_metadata(self, name: str, meta: AgentMetadata | None, now: float) -> list[Effect]:
-        """Store an agent's metadata and resume the searches waiting for it. If it is None, retry with backoff."""
+        """Store a fence agent's metadata and resume the device lookups that were waiting for it.
+
+        If the metadata is None, fetch it again with backoff.
+        """
         agent = self._agents.setdefault(name, _Agent())
         agent.asked, agent.meta = False, meta
         effects: list[Effect] = []
@@ -166,9 +169,10 @@ class DeviceTable:
     # --- searching
 
     def permission(self, action: str, target: str, allow_self: bool) -> Permission:
-        """Return a predicate for whether a device may run `action`, or a part of it, on the target from this node.
+        """Return a predicate that tests whether this node may use a device for a fencing action on the target.
 
-        A reboot may be split into `off` and `on`, and a node that is off cannot power itself on.
+        It also tests the `off` and `on` steps into which a reboot may be split: a node that is off cannot power itself
+        on.
         """
 
         def permitted(device: Device, part: str) -> bool:
@@ -188,10 +192,11 @@ class DeviceTable:
         done: Found,
         parts: bool = False,
     ) -> list[Effect]:
-        """Find the devices that can carry out `action` on `target` ('' = all devices), highest priority first.
+        """Find the devices that can perform a fencing action on a target node, highest priority first.
 
-        With `parts` one that can do a part of a reboot counts. `done(devices, now)` is called once, perhaps before this
-        returns. `timeout` is the default for the `list` and `status` calls that this may need.
+        An empty target matches all devices. If `parts` is true, a device that can do only a reboot's `off` or `on`
+        counts too. `done(devices, now)` is called once, perhaps before this returns. `timeout` is the default for any
+        `list` and `status` calls.
         """
         search = _Search(action, target, nodeid, timeout, done)
         eligible = list(self.devices.values())

@@ -35,7 +35,7 @@ Send = Callable[[etree._Element], list[Effect]]
 
 
 class Execution:
-    """Executes queries and actions on the local fence devices in `table`."""
+    """Executes queries and actions on this node's fence devices."""
 
     def __init__(self, table: DeviceTable, needless: RedundancyTracker, history: History, nodes: NodeIds) -> None:
         self._nodes = nodes
@@ -44,7 +44,7 @@ class Execution:
         self._needless = needless
 
     def query(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
-        """Answer an owner's query for the devices that can perform its operation."""
+        """Reply to the coordinating fencer with the local devices that can perform its fencing operation."""
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
 
         return self.list_devices(command, action, target, at, send)
@@ -52,7 +52,10 @@ class Execution:
     def list_devices(
         self, command: etree._Element, action: str, target: str, at: InputContext, send: Send
     ) -> list[Effect]:
-        """Reply with the local devices that can perform any part of `action` on `target` ('' for all devices)."""
+        """Reply with the local devices that can perform a fencing action on the target; all if the target is ''.
+
+        For a reboot, being able to perform its `off` or `on` step is enough.
+        """
         permitted = self._table.permission(action, target, _allows_self(command))
 
         def found(devices: list[Device], now: float) -> list[Effect]:
@@ -104,7 +107,10 @@ class Execution:
         )
 
     def fence(self, command: etree._Element, op: FenceOp | None, at: InputContext, send: Send) -> list[Effect]:
-        """Run a fencing action that its owner delegated; `op` is the local record of the operation, if any."""
+        """Run a fencing action on local devices at the request of the coordinating fencer.
+
+        `op` is the local record of the operation, if any.
+        """
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
         if named := command.get("st_device_id"):
             device = self._table.devices.get(named)
@@ -156,7 +162,7 @@ class Execution:
         )
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:
-        """Return a substitute agent result if the operation has become redundant, otherwise None."""
+        """Return the result to report without running the agent if fencing is no longer needed, otherwise None."""
         outcome = self._needless.outcome(op) if op is not None else None
         return FenceResult(outcome.rc, outcome.status, outcome.reason) if outcome is not None else None
 

@@ -16,7 +16,10 @@ class History:
         self.dropped: dict[str, FenceOp] = {}
 
     def add(self, op: FenceOp) -> None:
-        """Remember an operation; beyond HISTORY_LIMIT only pending and the HISTORY_KEPT newest completed stay."""
+        """Add an operation to the fencing history, and prune the history if it exceeds HISTORY_LIMIT entries.
+
+        Pruning keeps all pending operations and the newest HISTORY_KEPT completed ones.
+        """
         self.ops[op.id] = op
         if len(self.ops) <= HISTORY_LIMIT:
             return
@@ -25,7 +28,10 @@ class History:
             del self.ops[old.id]
 
     def drop(self, op: FenceOp) -> None:
-        """Hide an operation that ended as redundant, but remember it in case a peer still reports it as pending."""
+        """Hide a fencing operation that turned out to be unnecessary from the history.
+
+        It is still remembered, in case a peer reports it as pending.
+        """
         self.ops.pop(op.id, None)
         self.dropped[op.id] = op
         if len(self.dropped) > HISTORY_KEPT:
@@ -50,9 +56,10 @@ class History:
         return any(op.pending and op.action != "on" for op in self.ops.values())
 
     def recent_success(self, target: str, action: str, wall: float, tolerance: float) -> FenceOp | None:
-        """Return the last matching success within `tolerance` seconds of `wall` (epoch seconds), or None.
+        """Return the last matching successful fencing within `tolerance` seconds of the current time, or None.
 
-        One dated further in the future predates a clock change, so its age is unknown.
+        `wall` is the current time in epoch seconds. An entry dated further in the future predates a clock change, so
+        its age is unknown.
         """
         done = [
             op

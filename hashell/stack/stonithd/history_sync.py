@@ -20,7 +20,10 @@ _EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while it was i
 
 @dataclass
 class MergeResult:
-    """The result of a history merge: the operations it `closed`, and the entries that the peer lacks (`news`)."""
+    """The result of merging a peer's fencing history into the local one.
+
+    `closed` lists the pending operations that turned out to be finished, and `news` the entries that the peer lacks.
+    """
 
     changed: bool = False
     closed: list[FenceOp] = field(default_factory=list)
@@ -57,12 +60,12 @@ class HistoryBroadcaster:
         return [SetTimer(TIMER, _TURN * (1 + sorted(members).index(self._local)))]
 
     def over(self) -> list[Effect]:
-        """Broadcast the history on this fencer's turn, unless a peer has already sent all of it."""
+        """Send the scheduled broadcast of the fencing history, unless a peer has sent all its entries meanwhile."""
         due, self._due = self._due, False
         return [self._all()] if due else []
 
     def heard(self, *, all_known: bool) -> None:
-        """Cancel the scheduled broadcast if a received history contained all our entries (`all_known`)."""
+        """Cancel the scheduled broadcast of the fencing history if a peer's broadcast had all local entries."""
         self._due = self._due and not all_known
 
     def _all(self) -> SendPeer:
@@ -94,9 +97,10 @@ def cleanup_message(target: str) -> etree._Element:
 def merge(
     history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
 ) -> MergeResult:
-    """Merge a peer's history into the local one: add unknown entries and the results of pending operations.
+    """Merge a peer's fencing history into the local one, adding new entries and results of pending operations.
 
-    `goes_on(op)` returns whether an operation stays pending although a peer that was away has abandoned it.
+    The callback `goes_on(op)` decides whether to keep an operation pending that a temporarily disconnected peer assumed
+    to have failed.
     """
     merged = MergeResult()
     seen: dict[str, None] = {}
@@ -134,5 +138,8 @@ def _has_better_result(told: FenceOp, known: FenceOp) -> bool:
 
 
 def _is_shared(op: FenceOp) -> bool:
-    """Return whether an operation is shared with peers. Duplicates are not, as no broadcast would close them."""
+    """Return whether a fencing operation belongs in the history that is sent to peers.
+
+    Duplicate requests do not, because no result is broadcast for them and they would stay pending.
+    """
     return op.state != State.DUPLICATE

@@ -1,4 +1,4 @@
-"""The time and randomness passed with each input, which keep the fencer's core deterministic. Pure."""
+"""The time and random values passed to the fencer's state machine with each event, for determinism."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class InputContext:
-    """The context of one input: monotonic seconds, epoch seconds, an unused id and a random number >= 0."""
+    """The clock readings and random values that the fencer's state machine receives with each event.
+
+    They are monotonic seconds, epoch seconds, an unused id and a non-negative random number.
+    """
 
     now: float
     wall: float

@@ -20,7 +20,10 @@ class MembershipView:
         self._resumed: set[str] = set()  # resumed in the process group ahead of the membership update
 
     def update_members(self, nodes: Iterable[str]) -> None:
-        """Update the cluster members, with or without a fencer, and number the new arrivals."""
+        """Record the current cluster members, and give each node that joined a new join sequence number.
+
+        Members without a running fencer count too.
+        """
         here = frozenset(name.lower() for name in nodes)
         for name in sorted(here - self._here - self._resumed) if self._here is not None else ():
             self._arrivals[name] = next(self._numbers)
@@ -32,7 +35,7 @@ class MembershipView:
         self._parted.add(node.lower())
 
     def resumed(self, node: str) -> None:
-        """Restore a node's arrival number, because the same fencer process returned and so it did not restart."""
+        """Record that a node rejoined without restarting, by restoring its previous join sequence number."""
         name = node.lower()
         if name in self._left:
             self._arrivals[name] = self._left.pop(name)
@@ -40,7 +43,7 @@ class MembershipView:
                 self._resumed.add(name)
 
     def note(self, op: FenceOp) -> FenceOp:
-        """Record the target's current arrival number and membership in a new operation."""
+        """Store the target's membership and join sequence number in a fencing operation, to detect later restarts."""
         op.arrival, op.lost = self.arrival(op.target), self._here is not None and op.target not in self
         return op
 
@@ -59,9 +62,9 @@ class MembershipView:
         return self.arrival(op.target), op.rejoins
 
     def predates_this_fencer(self, op: FenceOp) -> bool:
-        """Return whether the operation was requested before this fencer first met its owner.
+        """Return whether a fencing operation was requested before this fencer first saw the node coordinating it.
 
-        That holds if the request was not seen here and the two have never been separated since.
+        That holds if the request was not received here and the two have never been separated since.
         """
         return op.arrival is None and op.origin.lower() not in self._parted
 

@@ -41,7 +41,10 @@ class NodeIds:
         return nodeid if nodeid.isdecimal() else ""
 
     def resolve_target(self, request: etree._Element) -> None:
-        """Replace a target given by id with the node's name. The option NODEID stays set only for an unknown id."""
+        """Replace a node id given as a fencing request's target with the node's name.
+
+        The request's NODEID flag stays set only if the id is unknown.
+        """
         options, data = integer_of(request, "st_callopt"), find_data(request, "st_target")
         if not options & CallOption.NODEID or data is None:
             return

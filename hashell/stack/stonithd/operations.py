@@ -64,7 +64,7 @@ class Operations:
         return ReplyClient(call.client, call.request_id, element, bool(call.options & CallOption.SYNC))
 
     def _carry_out(self, op: FenceOp, call: Call) -> list[Effect]:
-        """Start a client's operation as its owner, or relay it to a peer if this node is to be fenced."""
+        """Start coordinating a client's fencing operation, or hand it to a peer if this node is the target."""
         data = find_data(call.element, "st_target")
         if data is None:
             return []
@@ -74,9 +74,10 @@ class Operations:
         return self._own(op, call.element, data, "")
 
     def _can_merge(self, twin: FenceOp, op: FenceOp) -> bool:
-        """Return whether a new request may share the result of pending `twin`, whose device may have run long ago.
+        """Return whether a new fencing request may share the result of an identical pending operation.
 
-        Another controller's request is re-evaluated when `twin` ends, but a user's is not.
+        That operation's device may have run long ago. Another controller's request is re-evaluated when the operation
+        ends, but a user's is not.
         """
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
@@ -90,14 +91,14 @@ class Operations:
         return [LogLine("notice", f"{op.action} of this node is relayed to {to}"), SendPeer(message, to)]
 
     def _in_charge_of(self, op: FenceOp) -> str:
-        """Return the node responsible for finishing an operation: its relay recipient, if any, or its origin."""
+        """Return the node that must finish a fencing operation: the one it was handed to, or else its originator."""
         return self._relayed.get(op.id, op.origin)
 
     def _stays_pending(self, op: FenceOp) -> bool:
-        """Return whether an operation stays pending although a peer, which may have been away, has abandoned it.
+        """Return whether to keep a fencing operation pending although a peer assumes that it has failed.
 
-        Only the owner decides that. A fencer that saw the request waits for an owner that is known to report the
-        result.
+        The peer may have been disconnected, and only the coordinating fencer decides the result. A fencer that saw the
+        request keeps waiting if the coordinator is known to report results.
         """
         if op.origin == self.local:
             return not op.outvoted
@@ -125,7 +126,10 @@ class Operations:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
 
     def _announce_timeout(self, drive: OwnedOperation, effects: list[Effect]) -> list[Effect]:
-        """Add notifications of any new timeout to the effects of an owned operation's step."""
+        """Notify waiting clients, and peers if needed, when a fencing operation's timeout has changed.
+
+        Return the given effects with these notifications appended.
+        """
         if drive.tell is None:
             return effects
         drive.life = self._ring.life(drive.op)
@@ -142,7 +146,10 @@ class Operations:
         return timeout_events(self._calls.get(ident, []), seconds) + duplicates
 
     def _extend_duplicates(self, ident: str, duplicates: list[str]) -> list[Effect]:
-        """Give the timeout of an operation to the clients of its duplicates, unless they asked for a longer one."""
+        """Send a fencing operation's timeout to the clients whose duplicate requests were merged into it.
+
+        Clients that already asked for at least that long are skipped.
+        """
         seconds = self._timeouts.get(ident, 0)
         calls = [call for duplicate in duplicates for call in self._calls.get(duplicate, [])]
         return timeout_events([call for call in calls if integer_of(call.element, "st_timeout") < seconds], seconds)
@@ -190,9 +197,9 @@ class Operations:
         return effects + self._end_duplicates(op)
 
     def _build_notification(self, op: FenceOp) -> etree._Element:
-        """Build the client notification for a result, including whether the target may have rejoined since.
+        """Build the client notification of a fencing result, including whether the target may have rejoined since.
 
-        A remote node always may have, because membership events do not cover it.
+        For a remote node a rejoin is always assumed possible, because membership events do not cover it.
         """
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():
@@ -208,10 +215,10 @@ class Operations:
         return told
 
     def _end_duplicates(self, op: FenceOp) -> list[Effect]:
-        """Give a finished operation's result to its duplicates, or execute them separately.
+        """Complete the requests that were merged into a finished fencing operation, or execute them separately.
 
-        Another controller's request may be for a later loss not yet seen here, and ends as redundant if there was none.
-        A user's request is executed even if the cluster's own was redundant.
+        Another controller's request may concern a later node failure not yet seen here, and is skipped if there was
+        none. A user's request is executed even if the cluster's own was skipped as unnecessary.
         """
         effects: list[Effect] = []
         for ident in self._duplicates.pop(op.id, []):

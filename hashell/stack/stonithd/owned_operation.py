@@ -24,7 +24,10 @@ TIMERS = ("query", "peer", "total", "reset", "again")
 
 @dataclass
 class PeerAnswer:
-    """A peer's reply to the device query. `tried` lists the (phase, device) pairs used; device '' lets it choose."""
+    """The fence devices that one peer offered for an operation, and those already tried through it.
+
+    `tried` holds (action, device id) pairs. An empty id means that the peer chose the device.
+    """
 
     host: str
     offers: dict[str, Offer]
@@ -68,7 +71,10 @@ class OwnedOperation:
 
     @property
     def steps(self) -> list[str]:
-        """The devices to use in this phase, in order; '' is the peer's choice. New answers may add some at the end."""
+        """The ids of the fence devices that must run the current action, in order.
+
+        An empty id lets the executing peer choose. Later query replies may append more devices.
+        """
         steps = self.levels.get(self.level, [""])
         unfencing = [o.id for answer in self.answers.values() for o in answer.offers.values() if o.unfences]
         if self.op.action == "on":
@@ -98,7 +104,10 @@ def command_for(drive: OwnedOperation, action: str, timeout: int, delay: int, de
 
 
 def end(drive: OwnedOperation, outcome: Outcome) -> list[Effect]:
-    """Set the operation's outcome and broadcast it. Every fencer, including this one, closes it on delivery."""
+    """Set a fencing operation's outcome and broadcast it.
+
+    Every fencer, including this one, completes the operation when it receives the broadcast.
+    """
     op = drive.op
     if op.outcome is not None:
         return []

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
-    """Map each fence device to the nodes that may use it at `wall` (epoch seconds). Modifies `cib`."""
+    """Map each fence device to the nodes that may use it. Modifies `cib`.
+
+    Rules are evaluated at the time `wall`, in epoch seconds.
+    """
     ws, leaves = locate_devices(cib, wall)
     users: dict[str, set[str]] = {}
     for leaf in leaves:

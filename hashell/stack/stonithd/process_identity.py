@@ -1,8 +1,8 @@
-"""Unique marks that distinguish successive fencer processes on a node (docs/reference/daemons.md 5.3). Pure.
+"""Unique ids ("marks") that distinguish successive fencer processes on a node. No I/O.
 
-The process group reports only PIDs. A rebooted host may reuse one, and a new one does not prove a reboot. So each
-fencer announces a mark, and a self-fencing request names the intended one. Only the target can tell whether it has
-rebooted since.
+CPG reports only PIDs. A rebooted host may reuse one, and a new one does not prove a reboot. So each fencer announces
+its id, and a self-fencing request names the intended one. Only the target can tell whether it has rebooted since. See
+docs/reference/daemons.md 5.3.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ class Process(NamedTuple):
         return greeting
 
     def has_rebooted_since(self, mark: str | None) -> bool:
-        """Return whether this fencer's node has booted since the fencer with `mark` ran there.
+        """Return whether the node has rebooted since an earlier fencer process, given by its unique id, ran there.
 
-        A mark has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
+        The id (`mark`) has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
         """
         if mark is None or mark == self.mark or self.respawned:
             return False
@@ -51,14 +51,17 @@ class PeerIdentities:
         self._believed: set[str] = set()  # assumed not to have restarted, until they announce themselves
 
     def of(self, node: str) -> Process:
-        """Return the identity that the node's fencer last announced. It has no mark for Pacemaker or if unknown."""
+        """Return the process identity that a node's fencer last announced.
+
+        Its unique id (`mark`) is empty if the node is unknown or runs Pacemaker.
+        """
         return self._known.get(node.lower(), Process(respawned=True))
 
     def resumed(self, nodes: Iterable[str]) -> None:
         self._believed.update(node.lower() for node in nodes)
 
     def is_another(self, sender: str, greeting: etree._Element) -> bool:
-        """Record a peer's announced identity, and return whether it was wrongly assumed not to have restarted."""
+        """Record a peer fencer's process identity, and return whether it reveals a restart that went unnoticed."""
         name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
         mistaken = name in self._believed and self._known.get(name, process) != process
         self._believed.discard(name)

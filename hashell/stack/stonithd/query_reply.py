@@ -15,10 +15,10 @@ from hashell.stack.wire.stonithd.messages import TYPE
 def device_list(
     devices: Sequence[Device], action: str, target: str, permitted: Callable[[Device, str], bool]
 ) -> etree._Element:
-    """Build the device list of a query reply.
+    """Build the list of fence devices for the reply to a device query.
 
-    Without a target it includes the devices' parameters. With one, it marks each part of the action that
-    `permitted(device, part)` disallows.
+    Without a target it includes the devices' parameters. With one, it marks the actions, such as a reboot's `off` or
+    `on`, that the callback `permitted` disallows.
     """
     element = etree.Element("stonith_query_capable_device_cb")
     if target:

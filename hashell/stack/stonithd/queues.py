@@ -33,7 +33,7 @@ RedundancyCheck = Callable[[], FenceResult | None]
 
 @dataclass
 class Run:
-    """One action of one device. `begun` is when its first try started, None while it waits."""
+    """A queued or running fence agent call. `begun` is when its first attempt started, or None while queued."""
 
     id: int
     device: Device
@@ -76,9 +76,10 @@ class RunQueue:
         needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
     ) -> list[Effect]:
-        """Queue an action. `done(result, now)` is called once when it finishes, and returns further effects.
+        """Queue an action for a fence device.
 
-        The action waits `yields` seconds to let the device's other actions go first.
+        The callback `done(result, now)` is called once when it finishes, and returns further effects. `yields` is a
+        delay in seconds that lets the device's other actions go first.
         """
         contended = self._is_contended(device)
         self._next += 1
@@ -96,7 +97,7 @@ class RunQueue:
         return effects
 
     def _is_contended(self, device: Device) -> bool:
-        """Return whether an action other than a monitor waits, and the device has no room for it."""
+        """Return whether an action other than a monitor is waiting because the device is at its concurrency limit."""
         waiting = sum(not run.is_monitor for run in self._waiting.get(device.id, []))
         return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
 
@@ -124,7 +125,7 @@ class RunQueue:
         return effects
 
     def _next_of(self, device_id: str) -> Run | None:
-        """Return the device's next run that may start now, or None."""
+        """Return the next queued fence agent call that may start on a device now, or None."""
         waiting = self._waiting.get(device_id, [])
         run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_monitor, default=None)
         if run is None:
@@ -144,7 +145,7 @@ class RunQueue:
         return [RunAgent(run.id, AgentJob(agent, run.device.id, run.action, left, params=options))]
 
     def timer(self, ident: int, now: float) -> list[Effect]:
-        """Resume a run whose start delay, retry delay or yield period has ended."""
+        """Resume a queued fence agent call whose delay has expired."""
         if (active := self._active.get(ident)) is not None:
             return self._try(active, now)
         for device_id, queue in self._waiting.items():
@@ -183,7 +184,7 @@ class RunQueue:
         return self._advance(run.device.id, now)
 
     def drop_delayed(self, device_id: str, now: float) -> list[Effect]:
-        """End the runs of a removed device that have not started."""
+        """Cancel the fence agent calls that are still waiting for a device that was removed."""
         result = FenceResult(1, ExecStatus.NO_FENCE_DEVICE, f"{device_id} was removed")
         effects: list[Effect] = []
         for run in self._waiting.pop(device_id, []):

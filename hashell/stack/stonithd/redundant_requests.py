@@ -50,7 +50,10 @@ class RedundancyTracker:
         self._quorate = True
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
-        """Record the target's current state in a new operation. Unfencing invalidates its earlier fencing."""
+        """Store the target's current state in a new fencing operation, to detect later if it becomes unnecessary.
+
+        An unfencing operation discards the record that the target was fenced.
+        """
         op.heard_at = now
         if op.action == "on":
             self._fenced.pop(op.target.lower(), None)
@@ -68,7 +71,10 @@ class RedundancyTracker:
         self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
 
     def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
-        """Forget the earlier fencing of nodes whose fencer rejoined, and count restarts of those not `resumed`."""
+        """Record that nodes have rejoined, so that they no longer count as fenced.
+
+        Unfinished operations against them also record a restart, unless the node is listed in `resumed`.
+        """
         names = {node.lower() for node in nodes}
         for name in names:
             self._fenced.pop(name, None)
@@ -78,7 +84,7 @@ class RedundancyTracker:
                 op.rejoins += 1
 
     def _open(self) -> Iterator[FenceOp]:
-        """Yield the incomplete operations, including those whose result broadcast has not returned yet."""
+        """Yield the unfinished fencing operations, including those whose result is sent but not yet delivered."""
         return (op for op in self._history.ops.values() if not op.completed)
 
     def quorum(self, quorate: bool) -> None:
@@ -90,7 +96,7 @@ class RedundancyTracker:
                 op.outvoted = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
-        """Return the outcome of a redundant operation, or None if it must be executed."""
+        """Return the result to report for a fencing operation that is no longer needed, or None if it must run."""
         if op.action == "on" or op.arrival is None:
             return None
         arrival, controller = self._ring.arrival(op.target), op.by_controller

@@ -1,7 +1,7 @@
-"""Runs `resource secret sync` when a node that missed a secret has returned.
+"""Automatic `resource secret sync` for nodes that were offline when a secret resource parameter was set.
 
 This is part of the fencer because that daemon both follows the CIB and runs as root. Safety does not depend on it: the
-node's ban stays in the CIB until a sync succeeds.
+resource stays banned from the node until a sync succeeds.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ _SYNC_SECONDS = 300.0
 
 
 async def keep_secrets_synced(settings: NodeSettings, node: str, read_cib: Callable[[], etree._Element | None]) -> None:
-    """Sync while a banned node is online, or while this node lacks a secret that it needed when it joined."""
+    """Poll the CIB and run `resource secret sync`, with backoff, while an online node lacks resource secrets.
+
+    That is a node banned for a missing secret, or this node if it lacks one that it needed when it joined.
+    """
     delay, due, is_incomplete = _POLL_SECONDS, 0.0, True
     tried: set[str] = set()
     while True:
@@ -51,7 +54,10 @@ async def keep_secrets_synced(settings: NodeSettings, node: str, read_cib: Calla
 
 
 def _find_returned_nodes(cib: etree._Element, node: str) -> set[str]:
-    """Return the banned online nodes that this node acts for: itself, and as DC also remote and Pacemaker nodes."""
+    """Return the online nodes that are banned for missing resource secrets and that this node should sync.
+
+    Each node handles itself. The DC handles all nodes, which covers remote and Pacemaker nodes.
+    """
     banned = [ban.get("node", "") for ban in list_bans(cib)]
     is_dc = bool(cib.xpath("configuration/nodes/node[@uname=$node and @id=../../../@dc-uuid]", node=node))
     return {name for name in banned if (is_dc or name == node) and is_online(cib, name)}

@@ -56,7 +56,10 @@ class SaveWatchdogTimeouts(Effect):
 
 
 class SelfFencing:
-    """The nodes' watchdog state as known on node `local`. `before` is the state that the previous fencer saved."""
+    """Tracks which nodes have a watchdog for self-fencing, and its timeout.
+
+    `local` is this node's name, and `before` the state that the previous fencer process saved.
+    """
 
     def __init__(self, local: str, before: Mapping[str, int | None]) -> None:
         self.local = local
@@ -117,9 +120,10 @@ class SelfFencing:
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
-        """Return whether the target certainly self-fences and, if it should but may not, a failure with the reason.
+        """Return whether the target's watchdog can be relied on to reset it, and a failure outcome or None.
 
-        Remote nodes never qualify, because they announce no watchdog.
+        The failure is set if watchdog fencing applies to the target but its watchdog is absent or unknown. Remote nodes
+        never qualify, because they announce no watchdog.
         """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None

@@ -52,7 +52,7 @@ class Topology:
         return True
 
     def remove(self, key: LevelKey, index: int) -> None:
-        """Remove one level, or with index 0 all levels of the key."""
+        """Remove one fencing level of a target, or all its levels if the index is 0."""
         levels = self._levels.get(key, {})
         for number in [n for n in levels if index in (0, n)]:
             del levels[number]

@@ -1,11 +1,12 @@
-"""How the owner of a fencing operation waits for a target that its own watchdog resets. Pure.
+"""Watchdog fencing as seen by the coordinating fencer, which waits for the target to reset itself. No I/O.
 
-Rules (docs/reference/daemons.md 5.3, docs/internals/timing.md): a reachable target is ordered to reset itself at once.
-The operation succeeds when the target has been outside a quorate membership for the whole wait. A target that returns
-earlier with the same fencer process is alive, and gets the order again. A hashell target that returns with a new
-process reports whether only its fencer was restarted. If so it gets the order again, but only once: it may be wrong.
+A reachable target is asked to reset itself at once. The operation succeeds when the target has been outside a quorate
+membership for the whole wait. A target that returns earlier with the same fencer process is alive, and is asked again.
+A hashell target that returns with a new process reports whether only its fencer was restarted. If so it is asked again,
+but only once, because the report may be wrong.
 
-When the target turns out to be unable, `Drive.resetting` ends without an outcome: the owner then looks for another way.
+If the target cannot reset itself, `OwnedOperation.resetting` is cleared without an outcome and the coordinator tries
+other devices. See docs/reference/daemons.md 5.3 and docs/internals/timing.md.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ def start_wait(drive: OwnedOperation) -> list[Effect]:
 
 
 def handle_target_reply(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
-    """Handle the reply of the target, `host`, to the self-fencing request."""
+    """Handle the target node's reply to a request to fence itself."""
     if outcome == ALREADY_REBOOTED:
         return _finish_after_restart(drive)
     return [] if outcome.ok else _handle_refusal(drive, host, outcome)
@@ -69,7 +70,10 @@ def handle_target_return(drive: OwnedOperation, *, resumed: bool) -> list[Effect
 
 
 def handle_target_greeting(drive: OwnedOperation, fencer: Process) -> list[Effect]:
-    """End the wait as soon as the returned target proves that it rebooted, before it receives resources."""
+    """Complete watchdog fencing early if the target rejoins and proves that it has rebooted.
+
+    This happens before the target is given resources again.
+    """
     anew = not fencer.mark or fencer.has_rebooted_since(drive.mark)
     return _finish_after_restart(drive) if drive.resetting and drive.returns and anew else []
 
@@ -82,7 +86,10 @@ def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]
 
 
 def finish_wait(drive: OwnedOperation, *, member: bool, quorate: bool) -> list[Effect]:
-    """End the operation after the wait. The wait proves a reset only if the target cannot have had quorum."""
+    """End a fencing operation once the wait for the target's watchdog has elapsed.
+
+    The wait proves a reset only if the target cannot have had quorum.
+    """
     if member:
         return end(drive, _STILL_MEMBER)
     if not quorate:

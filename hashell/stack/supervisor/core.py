@@ -120,7 +120,10 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Spawn(Effect):
-    """Fork this daemon; `spawned` or `not_spawned` must be called before anything else."""
+    """An instruction to fork a daemon.
+
+    The result must be reported to the state machine, through `spawned` or `not_spawned`, before any other event.
+    """
 
     name: str
 
@@ -137,7 +140,7 @@ class Kill(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReportState(Effect):
-    """Report the node's state, by its Pacemaker name, to the pacemakerd service."""
+    """An instruction to send the node's state to the pacemakerd service, using Pacemaker's state names."""
 
     state: str
 
@@ -186,14 +189,14 @@ class Supervisor:
         return [*spawns, ReportState("running")]
 
     def spawned(self, name: str, pid: int, now: float) -> list[Effect]:
-        """Record the process created for a Spawn effect."""
+        """Record the PID of a newly forked daemon."""
         child = self.children[name]
         child.pid, child.started, child.waiting, child.terminating = pid, now, False, False
         child.connecting = name == CONTROLLER and self.abandoned
         return [SetTimer(f"connected {name}", CONNECT_SECONDS)] if child.connecting else []
 
     def not_spawned(self, name: str, reason: str) -> list[Effect]:
-        """Handle a Spawn that failed for lack of processes, memory or descriptors."""
+        """Handle a failure to fork a daemon for lack of processes, memory or file descriptors."""
         if self.phase is Phase.STOPPING:
             self.children[name].connecting = False
             return [
@@ -207,9 +210,9 @@ class Supervisor:
         ]
 
     def reconcile(self, running: Mapping[str, int]) -> list[Effect]:
-        """Recover after effects were only partly executed: start missing daemons, or continue the stop.
+        """Resynchronize the supervisor's state with the running daemons after an error interrupted its work.
 
-        `running` has the PID of each existing daemon.
+        Missing daemons are started, or a shutdown in progress continues. `running` has the PID of each existing daemon.
         """
         for name, child in self.children.items():
             child.pid = running.get(name, 0)
@@ -328,7 +331,7 @@ class Supervisor:
         return [LogLine("error", f"{name} hangs: it is not responding; killing and restarting it"), Kill(name)]
 
     def resumes(self, name: str) -> bool:
-        """Return whether a daemon started now joins a node that kept running without it."""
+        """Return whether a daemon is being started on an already running node, as opposed to at node startup."""
         return self.children[name].again or self._runs(CONTROLLER)
 
     # -- rules --------------------------------------------------------------------------------------------
@@ -386,7 +389,11 @@ class Supervisor:
         return not child.spec.on_ring or self._has_ring()
 
     def _runs(self, name: str) -> bool:
-        """Return whether a daemon is running. A voter has no controller, and a Corosync node no membership daemon."""
+        """Return whether a daemon is running.
+
+        Not all nodes have every daemon: a quorum-only node has no controller, and one that uses Corosync has no
+        membership daemon.
+        """
         return name in self.children and bool(self.children[name].pid)
 
     def _respawn(self, child: _Child) -> list[Effect]:

@@ -55,14 +55,17 @@ class HangDetector:
         self._before = ProcessActivity()
 
     def heard(self, now: float) -> None:
-        """Record a response."""
+        """Record that the daemon answered a liveness check."""
         self._answered = True
         self._reset()
         if now - self._began > _CALM:
             self._patience = HANG_TIMEOUT
 
     def lasts(self, late: float, life: ProcessActivity) -> bool:
-        """Record another unanswered period, less the supervisor's `late` seconds, and return whether it is hung."""
+        """Record a missed liveness check, and return whether the daemon now counts as hung.
+
+        `late` is the supervisor's own delay in seconds, which is not counted against the daemon.
+        """
         before, self._before = self._before, life
         if not self._answered and not life.stopped:
             return False
@@ -75,7 +78,10 @@ class HangDetector:
         return True
 
     def hangs_too(self) -> bool:
-        """Return whether to kill this daemon along with a hung one, because it is within one period of its timeout."""
+        """Return whether this daemon is within one check interval of being declared hung.
+
+        If so, it is killed together with another daemon that has hung.
+        """
         if self.idle + PERIOD < self._patience:
             return False
         self._give_up()

@@ -30,7 +30,7 @@ class HeldNames:
         self._sockets: dict[str, dict[str, socket.socket]] = {}  #: by daemon and service
 
     def take(self) -> None:
-        """Bind all names. Raises HashellError if one is in use."""
+        """Bind the IPC socket names of all daemons. Raises HashellError if one is in use."""
         for daemon, wanted in self._wanted.items():
             held = self._sockets.setdefault(daemon, {})
             for service in wanted:

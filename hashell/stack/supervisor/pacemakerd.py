@@ -80,7 +80,7 @@ class PacemakerdService(Daemon[None]):
                 self.log.error("cannot send to the supervisor: %s", error)
 
     def heard(self) -> None:
-        """Process a state update from the supervisor."""
+        """Process the supervisor's report of the node's state and its daemons' liveness."""
         assert self._control is not None
         try:
             data = self._control.recv(65536)
@@ -172,7 +172,11 @@ class PacemakerdService(Daemon[None]):
             self.end(ExitCode.OK)
 
     async def _leave(self) -> None:
-        """End once no stopping node needs our vote, and sbd has ended or knows that the shutdown was clean."""
+        """Exit the pacemakerd service as soon as that cannot trigger a watchdog reset.
+
+        Wait until no other stopping node needs this node's quorum vote, then for a limited time until sbd has exited or
+        knows that the shutdown was clean.
+        """
         if self._vote is not None:
             await self._vote.hold(lambda: self.tell({"waiting": True}))
         with contextlib.suppress(TimeoutError):
@@ -184,7 +188,7 @@ class PacemakerdService(Daemon[None]):
     # -- the ring -----------------------------------------------------------------------------------------
 
     async def await_ring(self) -> None:
-        """Report readiness once membership responds, and grant the cluster group access again after each restart."""
+        """Each time the membership daemon starts, grant the cluster's Unix group access and report it as ready."""
         lost = asyncio.Event()
         while True:
             lost.clear()

@@ -174,7 +174,7 @@ class NodeProcess:
             self._apply(self._core.unresponsive(name))
 
     def _probe_ring(self, now: float) -> None:
-        """Poll membership for readiness, on a membership-only node that has no pacemakerd service to do so."""
+        """Poll the membership daemon for readiness, on a node that has no pacemakerd service to do so."""
         try:
             with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
                 probe.connect(abstract_address(self._settings.ipc_name("cmap")))
@@ -227,7 +227,10 @@ class NodeProcess:
                 self._names.reject_clients(name, self._selector)
 
     def _read_exit_report(self, name: str) -> tuple[str, list[str]]:
-        """Read an exited daemon's fatal error message and the blocklist keys of the input that crashed it."""
+        """Read an exited daemon's fatal error message, and the keys identifying any message that crashed it.
+
+        The keys are used to blocklist that message.
+        """
         fd = self._words.pop(name)
         try:
             words, *blamed = os.read(fd, _WORDS_LIMIT).decode(errors="replace").split(_BLAMED)

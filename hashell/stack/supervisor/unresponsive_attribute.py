@@ -17,9 +17,10 @@ _AGAIN_SECONDS = 1.0
 
 
 class UnresponsiveAttribute:
-    """Publishes the unresponsive daemons: `say` sets them, and the `keep` task updates the node attribute.
+    """Publishes the list of this node's unresponsive daemons as a node attribute.
 
-    If the attribute manager itself is unresponsive, the update is retried with the latest value.
+    `say` sets the list, and the background task `keep` writes it. If the attribute manager itself is unresponsive, the
+    update is retried with the latest value.
     """
 
     def __init__(self, settings: NodeSettings) -> None:

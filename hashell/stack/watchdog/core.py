@@ -21,10 +21,10 @@ class FeedPolicy:
         self._last = 0.0
 
     def record_check(self, *, well: bool, asked: float, now: float) -> bool:
-        """Return whether to feed the watchdog after a health check that began at `asked`.
+        """Record the result of a node health check, and return whether to feed the watchdog.
 
-        The first result after a pause of this process is ignored: the membership daemon may have paused too, and not
-        yet know that the node was excluded.
+        `asked` is the time when the check began. The first result after a pause of this process is ignored: the
+        membership daemon may have paused too, and not yet know that the node was excluded.
         """
         paused = self.armed and asked - self._last > WATCHDOG_CHECK_SHARE * self.seconds
         self._last = now

@@ -131,7 +131,7 @@ class Watchdog:
         )
 
     def _acquire(self) -> None:
-        """Open the device, which arms it, and take it over from its feeder if it has one."""
+        """Open and thereby arm the watchdog device, taking it over from any background process that feeds it."""
         deadline = 0.0
         while self._fd < 0:
             try:

@@ -17,7 +17,7 @@ _LOOP = "while printf .; do sleep 0.5 >/dev/null; done &"
 
 
 def start_feeder(device: Path, descriptor: int) -> None:
-    """Start a detached feeder on an open watchdog. Raises OSError or CalledProcessError."""
+    """Start a detached process that keeps feeding an open watchdog. Raises OSError or CalledProcessError."""
     subprocess.run(
         ["/bin/sh", "-c", _LOOP, _NAME, str(device)],
         stdin=subprocess.DEVNULL,
@@ -31,7 +31,10 @@ def start_feeder(device: Path, descriptor: int) -> None:
 
 
 def stop_feeder(device: Path) -> bool:
-    """Kill this user's feeder of a watchdog, which the caller must then feed. Return whether there was one."""
+    """Kill this user's background process that feeds a watchdog, and return whether there was one.
+
+    The caller must feed the watchdog from then on.
+    """
     arguments, found = os.fsencode(f"\0{_NAME}\0{device}\0"), False
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):

@@ -51,7 +51,10 @@ def read_protection(settings: NodeSettings) -> Guard:
 
 
 def publish_reset_timeout(settings: NodeSettings, resets_in: int) -> None:
-    """Record the reset timeout in milliseconds, which `read_protection` reports for as long as this process lives."""
+    """Record the watchdog timeout, in milliseconds, for other local processes to read.
+
+    `read_protection` reports it for as long as this process lives.
+    """
     with contextlib.suppress(OSError):  # peers then do not rely on the watchdog
         write_atomically(own_file(settings), f"{os.getpid()} {resets_in}\n", mode=0o644)
 

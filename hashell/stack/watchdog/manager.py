@@ -106,7 +106,10 @@ class WatchdogManager:
         return True
 
     def _apply_option(self) -> None:
-        """Replace the watchdog if the option asks for another timeout. That disarms it until it is fed again."""
+        """Reconfigure the watchdog if `stonith-watchdog-timeout` now requires a different timeout.
+
+        The watchdog is then disarmed until it is next fed.
+        """
         if self._watchdog is not None and self._watchdog.seconds == self._wanted:
             return
         self._disable()
@@ -156,7 +159,7 @@ class WatchdogManager:
             self._feed_device(self._watchdog, armed=False)
 
     def _feed_device(self, watchdog: Watchdog, *, armed: bool) -> None:
-        """Feed the watchdog, and announce its timeout unless it was `armed` already."""
+        """Feed the watchdog. If this arms it, also log and publish its timeout."""
         try:
             watchdog.feed()
         except OSError as error:

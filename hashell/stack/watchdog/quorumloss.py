@@ -1,4 +1,4 @@
-"""Detects the loss of quorum directly from the ring.
+"""Detection of quorum loss directly from the membership daemon.
 
 sbd reads quorum from the CIB, which stays quorate for as long as the node's controller hangs.
 """
@@ -18,7 +18,7 @@ _RETRY_SECONDS = 0.5
 
 
 class QuorumLoss:
-    """`is_lost` is true while the node is without the quorum that it once had. A starting node has lost nothing."""
+    """Tracks whether this node has lost quorum. A starting node that never had quorum does not count."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
@@ -26,7 +26,7 @@ class QuorumLoss:
         self.is_lost = False
 
     async def follow(self) -> None:
-        """Keep `is_lost` current until cancelled, across restarts of the ring."""
+        """Track quorum changes until cancelled, reconnecting whenever the membership daemon restarts."""
         while True:
             gone = asyncio.Event()
             client = QuorumClient(self._settings, on_event=self._update, on_lost=gone.set)

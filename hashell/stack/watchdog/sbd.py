@@ -74,9 +74,10 @@ def read_state() -> SbdState:
 
 
 def _observe(pid: int, variables: dict[str, str]) -> SbdState:
-    """Return the state of an sbd whose process title has overwritten its command line and environment.
+    """Infer how a running sbd protects the node when its command line and environment cannot be read.
 
-    The settings file may not be what sbd was started with, so its watcher processes and the kernel must confirm it.
+    sbd overwrites both with its process title. The settings file may not be what it was started with, so its watcher
+    processes and the kernel must confirm the settings.
     """
     options, watchers = parse_options(variables, os.uname().machine), _list_watchers(pid)
     is_current = bool(variables) and _started_with_settings()
@@ -102,7 +103,10 @@ def _observe(pid: int, variables: dict[str, str]) -> SbdState:
 
 
 def _started_with_settings() -> bool:
-    """Return whether the settings file predates sbd's start and is not UTF-16, which systemd does not decode."""
+    """Return whether the running sbd can be assumed to have started with the current settings file.
+
+    The file must predate sbd's start and must not be UTF-16, which systemd does not decode.
+    """
     path = find_settings("sbd")
     try:
         return path.stat().st_ctime_ns <= PID_FILE.stat().st_mtime_ns and b"\0" not in path.read_bytes()

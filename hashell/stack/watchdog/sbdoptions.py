@@ -37,7 +37,10 @@ def parse_options(variables: Mapping[str, str], machine: str) -> SbdOptions:
     given, counts = dict(pairs), Counter(flag for flag, _ in pairs)
 
     def is_enabled(flag: str, variable: str) -> bool:
-        """A flag enables its feature when given once, and disables it when given twice."""
+        """Return whether an sbd feature is enabled by its command-line flag, or else by its SBD_* variable.
+
+        A flag enables the feature when given once, and disables it when given twice.
+        """
         return counts[flag] % 2 == 1 if flag in given else values.get(variable, "yes").lower() in _TRUE
 
     watchdog = given.get("-w", values.get("SBD_WATCHDOG_DEV", SbdOptions.watchdog))

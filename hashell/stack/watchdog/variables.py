@@ -22,7 +22,10 @@ class Variables:
         return self.to_dict().get(name, default)
 
     def to_dict(self) -> dict[str, str]:
-        """Return all variables. As for systemd, a value may have unquoted blanks and continue on further lines."""
+        """Return all variables of the sbd settings file as a dict.
+
+        As in systemd, a value may contain unquoted spaces and span several lines.
+        """
         return {name: _unquote(value) for name, value in _ASSIGNMENT.findall(str(self).replace("\r\n", "\n"))}
 
     def set(self, name: str, value: str) -> None:

@@ -1,4 +1,4 @@
-"""Keeps a stopped node's vote in the ring while other nodes are still stopping their resources.
+"""Keeps a stopping node's quorum vote available while other nodes are still stopping their resources.
 
 A watchdog resets every node without quorum. Without this, a shutdown of the whole cluster would reset the slowest node.
 """
@@ -27,15 +27,18 @@ _POLL_SECONDS = 0.2
 
 
 def is_vote_needed(running: Set[int], stopping: Set[int], quorum: int, waited: float) -> bool:
-    """Return whether the nodes whose controllers are `running` need this node's vote to finish their shutdown.
+    """Return whether other nodes need this node's vote to keep quorum while they shut down.
 
-    Only their own votes count, because any other member may be leaving at this moment.
+    Only the votes of nodes with a running controller count, because any other member may be leaving at this moment.
     """
     return 0 < len(running) < quorum and (bool(running & stopping) or waited < _GRACE_SECONDS)
 
 
 class ShutdownVote:
-    """Nodes learn of each other's shutdown through a process group, which outlives their CIB managers."""
+    """Keeps this node in the membership while other stopping nodes need its vote for quorum.
+
+    Nodes learn of each other's shutdown through a CPG group, which outlives their CIB managers.
+    """
 
     def __init__(self, settings: NodeSettings) -> None:
         self._groups = CpgClient(settings, on_deliver=lambda *_: None, on_confchg=lambda _: None)
@@ -48,7 +51,7 @@ class ShutdownVote:
             await self._groups.join(_STOPPING)
 
     async def hold(self, heartbeat: Callable[[], None]) -> None:
-        """Return when no stopping node needs this node's vote. Call `heartbeat` regularly until then."""
+        """Wait until no other stopping node needs this node's quorum vote, calling `heartbeat` regularly."""
         began, logged = time.monotonic(), False
         with contextlib.suppress(*_FAILURES):
             await self._votes.connect()

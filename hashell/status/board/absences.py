@@ -1,4 +1,4 @@
-"""Problems that name why a node is outside the membership, or why a node cannot run its instance of a clone."""
+"""Status messages that explain why a node has not joined the cluster or cannot run its clone instance."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ if TYPE_CHECKING:
 
 
 def explain_absences(membership: Membership, problems: Sequence[Problem], no_quorum: str) -> list[Problem]:
-    """Return `problems` led by the known causes, without the advice to start nodes that cannot join.
+    """Return the problem list with the known reasons why nodes cannot join the cluster placed first.
 
-    `no_quorum` is the `state` that identifies the problem of missing quorum.
+    Advice to start those nodes is removed. `no_quorum` is the `Problem.state` value that identifies the lost-quorum
+    problem.
     """
     known = [each for each in membership.absent if each.cause]
     futile = {f"cluster start {each.node}" for each in known}

@@ -26,7 +26,10 @@ def has_history(cib: etree._Element) -> bool:
 
 
 def mark_hidden(view: ResourceView) -> ResourceView:
-    """Mark an apparent orphan as hidden by ACLs. Without its configuration, its role and parent are unknown."""
+    """Mark a resource that looks orphaned as hidden by ACLs instead.
+
+    Without its configuration, its role and parent are unknown.
+    """
     if not view.orphan:
         return view
     return replace(view, role="Unknown", orphan=False, veiled=True, failed=False, blocked=False, managed=True)

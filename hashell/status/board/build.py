@@ -118,13 +118,16 @@ def read_full_status(cib: etree._Element, now: float) -> WorkingSet:
 
 
 async def read_board(cluster: Cluster) -> Board:
-    """Return the current board, based on the CIB and the fencing history only. Raises HashellError."""
+    """Return the current cluster status, based only on the CIB and fencing history. Raises HashellError."""
     fencing = await cluster.fencing_history() if cluster.live else ()
     return build_board(await cluster.cib(), DaemonState(fencing))
 
 
 async def read_with_ring(cluster: Cluster) -> Board:
-    """Return the current board including membership state, as needed for reporting problems. Raises HashellError."""
+    """Return the current cluster status with the membership state needed to report problems.
+
+    Raises HashellError.
+    """
     beside, cib = await query_daemon_state(cluster)
     board = with_warnings(build_board(cib, beside), cib)
     if not cluster.live:
@@ -217,7 +220,10 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
 
 
 def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, now: float) -> Board:
-    """Return the board with the daemons' state added. A lease report implies that the queried node runs hashell."""
+    """Return the cluster status extended with state that the daemons report outside the CIB.
+
+    If that includes a fencing lease, the queried node is known to run hashell.
+    """
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and HASHELL_MARKER not in version
     fencing = add_reasons(cib, beside.fencing)
@@ -238,7 +244,10 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
 
 
 def _find_missing_lease(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
-    """Return the lease state if the node is blocked or lacks an explicitly configured lease, otherwise None."""
+    """Return the state of the node's fencing lease if it should be reported as a problem, otherwise None.
+
+    It should if the node's virtual IPs are blocked, or if `fencing-lease=auto` is set explicitly and no lease is held.
+    """
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
         return None
@@ -298,10 +307,10 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
 
 
 def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
-    """Return, by id, when each deliberately stopped resource or its parent last stopped, or an `unled` clone was
-    demoted.
+    """Map the ids of deliberately stopped or demoted resources, and their parents, to the time that happened.
 
-    The time is unknown (0) after a later probe, which means that a node has restarted or lost its history.
+    `rests` holds the stopped resources and `unled` the demoted clones. The time is unknown (0) after a later probe,
+    which means that a node has restarted or lost its history.
     """
     found: dict[str, int] = {}
     leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.id in rests or top.id in unled]
@@ -326,7 +335,7 @@ def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[s
 
 
 def _find_unusable(ws: WorkingSet) -> dict[str, str]:
-    """Return the probe result of each primitive that should run but whose agent rejects every online node."""
+    """Return the probe result of each primitive that should run but that no online node is able to run."""
     nodes = [node.name for node in ws.nodes if node.online and not node.is_pacemaker_remote()]
     found: dict[str, str] = {}
     for rsc in [leaf for top in ws.resources for leaf in top.leaves()] if ws.failed else []:
@@ -397,7 +406,10 @@ def _is_up(leaf: Resource) -> bool:
 
 
 def _describe_pending(rsc: Resource) -> str:
-    """Describe a pending operation that the role does not show, or return "". Ignore nodes the resource has left."""
+    """Return a label such as "monitor pending" for a resource's operation in progress, or "".
+
+    There is no label if the displayed role already shows the operation, or the resource is not active on that node.
+    """
     here = rsc.pending_node in rsc.active_nodes
     return f"{rsc.pending_action} pending" if rsc.pending_action and here and not pending_word(rsc) else ""
 

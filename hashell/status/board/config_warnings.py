@@ -16,7 +16,7 @@ Warnings = tuple[tuple[str, str, str], ...]  # object id, message and remedy
 
 
 def with_warnings(board: Board, cib: etree._Element, known: Warnings | None = None) -> Board:
-    """Return the board with configuration warnings. `known` supplies cached warnings for the same configuration."""
+    """Return the cluster status with configuration warnings added, reusing cached ones if they are given."""
     if board.partial:  # the hidden parts would cause false warnings
         return board
     return replace(board, warnings=find_config_warnings(cib) if known is None else known)

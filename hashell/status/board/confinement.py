@@ -19,9 +19,10 @@ if TYPE_CHECKING:
 
 
 def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
-    """Yield the resources that bans restrict to at most one available node, except the stopped ones in `rests`.
+    """Yield the resources that cannot fail over because location bans leave at most one available node.
 
-    Opt-in clusters are skipped, because there the positive scores decide.
+    Deliberately stopped resources, listed in `rests`, are skipped. So are opt-in clusters, where positive scores
+    decide.
     """
     if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
         return
@@ -61,7 +62,7 @@ def _read_rules(ws: WorkingSet) -> list[etree._Element]:
 
 
 def _bans(top: Resource) -> dict[str, str]:
-    """Map each node that any part of the resource is banned from to the first constraint or rule responsible."""
+    """Map each node from which a resource or its members are banned to the first constraint or rule banning it."""
     off: dict[str, str] = {}
     for part in top.walk():
         for location in part.location_constraints:

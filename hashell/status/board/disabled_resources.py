@@ -29,8 +29,9 @@ def find_demoted_clones(ws: WorkingSet) -> list[Resource]:
 
 
 def find_disabled_resources(ws: WorkingSet) -> dict[str, str]:
-    """Map the key of each deliberately inactive resource to the stopped or demoted resource responsible, possibly
-    itself.
+    """Map each deliberately inactive resource to the resource that the user stopped or demoted.
+
+    That is either the resource itself or one that it depends on.
     """
     found: dict[str, str] = {}
     for top in ws.resources:

@@ -1,4 +1,4 @@
-"""Problems for failed operations, with their frequency and remedy."""
+"""Status messages about failed resource operations, with their frequency and remedy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _PARAMETER = "; fix the cause, then run {{}}; use `configure edit {}` if its {} 
 
 
 def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
-    """Yield problems for the failures of `names`, merging identical failures on different nodes."""
+    """Yield a problem for each failure of the named resources, merging identical failures on different nodes."""
     found: dict[tuple[str, str, str, str], list[FailureView]] = {}
     for f in board.failures:
         if base_name(f.resource) in names and not f.refused:
@@ -61,7 +61,11 @@ def advise_on_failure(failure: FailureView | None) -> str:
 
 
 def failure_times(failures: list[FailureView]) -> tuple[int, int]:
-    """Return (first time, 0) for single failures, or (0, last time) for repeated ones, whose start is not recorded."""
+    """Return the (first, last) timestamps to display for a group of failures, with 0 for the one not shown.
+
+    If any failure has recurred, only the last time is given, because the first is not recorded. Otherwise only the
+    first is.
+    """
     if any(f.count > 1 for f in failures):
         return 0, max(f.when for f in failures)
     return min(f.when for f in failures), 0

@@ -61,7 +61,7 @@ def infer_exit_reason(entry: etree._Element) -> str:
 
 
 def latest_operations(cib: etree._Element, *, looks: bool) -> dict[str, int]:
-    """Return the time of each resource's latest operation in epoch seconds. Monitors count only if `looks` is set."""
+    """Return the time of each resource's latest operation in epoch seconds, optionally counting monitors."""
     found: dict[str, int] = {}
     for history in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource"):
         name = base_name(history.get("id") or "")

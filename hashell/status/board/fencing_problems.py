@@ -1,4 +1,4 @@
-"""Problems for nodes that are awaiting fencing or cannot be fenced."""
+"""Status messages about nodes that are awaiting fencing or cannot be fenced."""
 
 from __future__ import annotations
 
@@ -171,12 +171,15 @@ def nodes_with_failed_devices(board: Board) -> set[str]:
 
 
 def devices_reported_with_nodes(board: Board) -> set[str]:
-    """Return the failed fence devices that are already reported with their target nodes."""
+    """Return the failed fence devices that a warning about their target nodes already mentions."""
     return {device for device, _ in _find_failed_devices(board).values()}
 
 
 def _describe_waiting(board: Board, node: str, *, lost: bool) -> str:
-    """Return a clause naming the resources that await a `lost` node's fencing, or still run on a live one."""
+    """Return a message suffix that lists the resources affected by a node's pending fencing, or "".
+
+    They are described as waiting if the node is lost, and as still running otherwise.
+    """
     alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
     held = [name for name in alone if name == base_name(name)]  # skip clone instances: the others are already running
     if not lost:
@@ -189,7 +192,7 @@ def _describe_waiting(board: Board, node: str, *, lost: bool) -> str:
 
 
 def _describe_recovered(board: Board, node: str) -> str:
-    """Return a clause naming the node's resources that have already been recovered elsewhere."""
+    """Return a message suffix that lists the node's resources that have already been recovered elsewhere."""
     places: dict[str, list[str]] = {}
     for r in board.resources:
         if r.kind == "primitive" and node in r.left:

@@ -16,9 +16,10 @@ AGAIN_SECONDS = 1.0
 
 
 def with_hung_controller(board: Board, node: str | None, since: int = 0) -> Board:
-    """Return the board with an unresponsive controller added. `node` is the result of `Cluster.silent_controller`.
+    """Return the cluster status with a node's controller marked as unresponsive.
 
-    `since` is in epoch seconds, or 0 if unknown. If the DC hangs, no resource is shown as about to start.
+    `node` is its name, "" for the DC, or None if no controller hangs. `since` is in epoch seconds, or 0 if unknown. If
+    the DC hangs, no resource is shown as about to start.
     """
     node = board.dc if node == "" else node
     told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.silent)

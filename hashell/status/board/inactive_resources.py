@@ -62,7 +62,7 @@ def lacks_promoted_instance(rsc: Resource) -> bool:
 
 
 def with_failed_instances(board: Board, ws: WorkingSet) -> Board:
-    """Return the board with each clone showing how many instances it lacks because of migration-threshold."""
+    """Return the cluster status with each clone's number of instances stopped by `migration-threshold`."""
     missing = (
         {top.id: _count_failed_instances(ws, top) for top in ws.resources if top.variant == Variant.CLONE}
         if ws.failed
@@ -83,7 +83,7 @@ def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
 
 
 def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
-    """Return how many of a clone's primitives migration-threshold keeps off the available nodes."""
+    """Count a clone's primitives that stay stopped because they reached `migration-threshold` on free nodes."""
     if is_disabled(rsc):
         return 0
     spares = [child for child in rsc.children if not any(map(_is_active, child.leaves()))]
@@ -95,7 +95,7 @@ def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
 
 
 def missing_ticket(leaf: Resource, promoted: bool = False) -> str:
-    """Return a ticket that this site lacks and the resource needs to run (or to be `promoted`), or ""."""
+    """Return a ticket that the resource needs to run, or to be promoted, but that this site lacks; else ""."""
     above: Resource | None = leaf
     while above is not None:
         for one in above.ticket_constraints:

@@ -24,9 +24,10 @@ def with_unmonitored(board: Board, ws: WorkingSet) -> Board:
 
 
 def _suggest_monitor_interval(ws: WorkingSet, rsc: Resource) -> int:
-    """Return an unused monitor interval in seconds if no active part of `rsc` is monitored in its role, otherwise 0.
+    """Suggest a monitor interval, in seconds, for a running resource that is unmonitored; otherwise return 0.
 
-    Fence devices are exempt because nothing runs between their uses.
+    The interval differs from those configured for other roles. Fence devices are exempt because nothing runs between
+    their uses.
     """
     active = [leaf for leaf in rsc.leaves() if leaf.active_nodes and not leaf.removed and not leaf.fence_device]
     if not active or any(_is_monitored(ws, leaf) for leaf in active):

@@ -45,7 +45,7 @@ def notices_of(board: Board) -> list[Problem]:
 
 
 def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Problem]:
-    """Return the notices, attributing those that began with the last configuration change to its author."""
+    """Return the notices, adding the author of the last configuration change to those that began with it."""
     changed = board.changed_at
     return [
         replace(one, by=board.changed_by)

@@ -42,10 +42,10 @@ _PROBE = f"status//{_UNDER_WAY}[@operation='monitor']"
 
 
 def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
-    """Return the board with inactive resources marked if the cluster is about to start or probe them.
+    """Return the cluster status with a mark on inactive resources that are about to be started or probed.
 
-    `forgotten` is when an operation history was last seen to be erased, which the CIB does not record. Both times are
-    in epoch seconds.
+    `forgotten` is when an operation history was last seen to be erased, which the CIB does not record. Times are in
+    epoch seconds.
     """
     judged = list(_pending_actions(board.resources, _plan(board, cib, now, forgotten), _find_failing(board)))
     if all(view.coming == coming for view, coming in judged):
@@ -152,7 +152,10 @@ def _is_kept_down(rsc: Resource) -> bool:
 
 
 def _find_dependent_starts(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[str]) -> set[str]:
-    """Return the resources that will start after `comes`. `able` are those that could start without dependencies."""
+    """Return the ids of resources that will start once a dependency that is about to start is running.
+
+    `comes` holds the ids about to start, and `able` those that could start if dependencies were ignored.
+    """
     found: set[str] = set()
     before = -1
     while before != len(found):

@@ -38,7 +38,7 @@ class Problem:
 
     @property
     def word(self) -> str:
-        """The palette style for this severity."""
+        """The name of the colour style in which to display this problem's severity."""
         return "bad" if self.grave else "mark" if self.notice else "warn"
 
     @property
@@ -47,7 +47,7 @@ class Problem:
         return self.render_message(lambda command: f"`{command}`")
 
     def render_message(self, called: Callable[[str], str]) -> str:
-        """Return the full message, using `called` to render each command for the front end."""
+        """Return the problem's description and advice, with each suggested command formatted by the given callback."""
         return self.what + translate_commands(self.advice.replace("{}", f"`{self.remedy}`"), called)
 
     def time(self, now: float) -> str:

@@ -46,7 +46,7 @@ NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "s
 
 
 def problems_of(board: Board) -> list[Problem]:
-    """Return the problems shown by the status, prompt, monitor and exporter, with cluster-wide causes first.
+    """Return the cluster's problems for display and export, with cluster-wide causes first.
 
     If ACLs hide part of the CIB, only that is reported, because other conclusions could be wrong.
     """
@@ -237,7 +237,10 @@ def _offline_problem(board: Board, node: NodeView) -> Problem:
 
 
 def _missing_voters(board: Board) -> Iterator[Problem]:
-    """Yield a problem for each offline voter, warning if restoring its vote would get unreachable nodes fenced."""
+    """Yield a problem for each quorum-only node (voter) that is offline.
+
+    It includes a warning if restoring that vote would get unreachable nodes fenced.
+    """
     what, advice = "its vote will be missing if another node is lost", _BACK
     if board.unseen:
         what, advice = (
@@ -343,7 +346,7 @@ def _describe_recovery(board: Board, name: str) -> str:
 
 
 def _lease(board: Board) -> Iterator[Problem]:
-    """Yield a problem if the queried node's virtual IPs are blocked or it lacks a configured lease."""
+    """Yield a problem if the queried node's virtual IPs are blocked or it lacks its configured fencing lease."""
     lease = board.lease
     if lease is None:
         return

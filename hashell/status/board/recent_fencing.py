@@ -30,7 +30,10 @@ def describe_failure(failure: Event) -> str:
 
 
 def find_causes(cib: etree._Element, event: FencingEvent, history: Sequence[FencingEvent]) -> list[Event]:
-    """Return the failed operations for which the cluster fenced a node. A failure explains only the next fencing."""
+    """Return the failed resource operations that caused a fencing event.
+
+    A failure counts only as the cause of the first fencing after it.
+    """
     if not (_is_completed(event) and event.by_cluster):
         return []
     for when, failures in read_records(cib, event.target):
@@ -41,7 +44,7 @@ def find_causes(cib: etree._Element, event: FencingEvent, history: Sequence[Fenc
 
 
 def add_reasons(cib: etree._Element, history: Sequence[FencingEvent]) -> tuple[FencingEvent, ...]:
-    """Return the fencing history with the failed operation as the reason of each event that had one."""
+    """Return the fencing history, with each event annotated with any resource failure that caused it."""
     return tuple(
         replace(event, reason=describe_failure(causes[-1])) if (causes := find_causes(cib, event, history)) else event
         for event in history

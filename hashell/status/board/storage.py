@@ -10,7 +10,7 @@ from hashell.status.board.views import Board
 
 
 def list_storage_problems(board: Board) -> Iterator[Problem]:
-    """Yield a problem for each node that cannot store its CIB and for each configuration that lost a merge."""
+    """Yield a problem for each node that cannot save its CIB and each configuration discarded for a peer's."""
     for report in board.storage:
         for found in describe_storage_problems([report]):
             advice = f": {found.remedy()}; check with {{}}"

@@ -124,7 +124,7 @@ class ResourceView:
 
     @property
     def state(self) -> str:
-        """The role for display, qualified if it is unknown or out of date."""
+        """The resource's role as displayed, with a note if it is unknown or out of date."""
         if self.coming == "probe" or self.unseen:
             return "Unknown"
         before = (self.maintenance or self.left_alone) and bool(self.nodes) and self.role not in _NOT_UP
@@ -273,7 +273,7 @@ class Board:
 
     @property
     def leader(self) -> str:
-        """The DC for display: its name, NONE, ? if ACLs hide it, or - for a configuration without state."""
+        """The DC's name for display: "NONE" if there is no DC, "?" if ACLs hide it, "-" if the CIB has no status."""
         return "?" if self.partial else "-" if self.drawn else self.dc or "NONE"
 
     @property
@@ -300,7 +300,10 @@ class Board:
 
     @property
     def unseen(self) -> tuple[str, ...]:
-        """The nodes unreachable from a partition without quorum or DC. They may have both and be running resources."""
+        """The names of unreachable nodes whose state is unknown because this partition lacks quorum or a DC.
+
+        They may form a working partition of their own and be running resources.
+        """
         known = (self.have_quorum and self.dc) or self.partial or self.drawn
         members = [] if known else [n for n in self.nodes if n.kind == "member"]
         # An isolated Pacemaker node that was not DC records all peers except the DC as cleanly shut down.
@@ -316,7 +319,7 @@ class Board:
         return [r for r, after in zip(known, [*known[1:], None]) if after is None or after.depth <= r.depth]
 
     def highest(self, is_wanted: Callable[[ResourceView], bool]) -> list[ResourceView]:
-        """Return the outermost resources that satisfy `is_wanted`."""
+        """Return the resources that match a predicate, omitting those nested in another matching resource."""
         found: list[ResourceView] = []
         within: int | None = None
         for view in self.resources:

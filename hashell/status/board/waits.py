@@ -1,4 +1,4 @@
-"""The DC's waits as problems and notices."""
+"""Status messages about conditions that the DC is waiting for before it can proceed."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
 
 
 def wait_problems(waits: Iterable[Wait]) -> list[Problem]:
-    """Return a problem for each overdue wait."""
+    """Return a problem for each condition that the DC has been waiting for longer than expected."""
     return [_to_problem(wait) for wait in waits if is_overdue(wait)]
 
 
 def wait_notices(waits: Iterable[Wait]) -> list[Problem]:
-    """Return a notice for each lasting wait that delays other work and is not yet overdue."""
+    """Return a notice for each condition that is noticeably delaying the DC's work but is not yet overdue."""
     delaying = (wait for wait in waits if wait.blocks_all or wait.reason not in (WaitReason.ACTION, WaitReason.FENCING))
     return [_to_problem(wait) for wait in delaying if wait.elapsed >= NOTICEABLE and not is_overdue(wait)]
 

@@ -45,8 +45,9 @@ class Facts:
     pace: FailureRateTracker | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
-        """Build the board for problems and notices. Lost tickets count even if the listing, like crm_mon's, ignores
-        them.
+        """Build the cluster status from which the report's problems and notices are derived.
+
+        It accounts for lost tickets even where the rest of the report, like crm_mon, ignores them.
         """
         with_all = _with_constraints(self.display) or self.cib.find("configuration/constraints/rsc_ticket") is None
         if with_all and not (self.beside.lease and self.beside.lease.silent):
@@ -92,9 +93,10 @@ def facts_of(
     request: str = "hashell monitor --once",
     silent: Collection[int] = (),
 ) -> Facts:
-    """Return report input for a CIB alone. `now` and `silent` are as in `read_status`.
+    """Build the data for a status report from a CIB, without contacting any daemon.
 
-    Raises HashellError if the scheduler rejects the CIB.
+    `now` is in epoch seconds. `silent` holds the ids of lost nodes whose fencing leases have expired. Raises
+    HashellError if the scheduler rejects the CIB.
     """
     ws = read_status(cib, now, silent)
     if not ws.accepted:

@@ -18,7 +18,10 @@ _WORDS = {"reboot": "reboot", "off": "turning off", "on": "unfencing"}
 
 
 def write_fencing(facts: Facts, out: Outline) -> None:
-    """Write failed, pending and (from level 2) successful fencing actions. Below level 3, repeats are omitted."""
+    """Write the fencing sections of a status report at the requested level of detail.
+
+    Level 1 shows failed and pending actions, level 2 adds successful ones, and level 3 includes repeats.
+    """
     level = facts.display.fencing_level
     if not level:
         return
@@ -53,7 +56,7 @@ def _newest(events: Sequence[FencingEvent]) -> list[FencingEvent]:
 
 
 def describe_event(event: FencingEvent, completed: str, *, last: bool) -> str:
-    """Return the line for one action; `last` marks it as the newest of its kind."""
+    """Format a fencing action as one line of the status report, optionally labelled as the latest of its kind."""
     text = f"{_WORDS.get(event.action, event.action)} of {event.target}"
     if event.state == "pending":
         return f"{text} pending: client={event.client}, origin={event.origin}"

@@ -1,4 +1,4 @@
-"""A status report as JSON: the XML form with attributes as members and elements as lists."""
+"""Conversion of the XML status report to JSON: attributes become keys, and child elements become lists."""
 
 from __future__ import annotations
 

@@ -43,10 +43,10 @@ def status_report(facts: Facts, form: str) -> str:
 
 
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
-    """Render the status report with problems and notices, which crm_mon does not have.
+    """Render the crm_mon-style status report, extended with hashell's problems and notices.
 
-    `directed` adapts the commands in a message to the front end. HTML omits the additions, as does XML, because
-    Pacemaker's schema has no place for them.
+    The callback `directed` rewrites suggested commands for the front end. HTML omits the additions, as does XML,
+    because Pacemaker's schema has no place for them.
     """
     if form in ("xml", "html"):
         return status_report(facts, form).rstrip("\n")
@@ -67,7 +67,10 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
 
 
 def _list_headlines(facts: Facts, problems: Sequence[Problem]) -> list[str]:
-    """Return the lines above the cluster summary: the first problems, without advice. Stale data has none."""
+    """Return the most urgent problems, without advice, as lines to print above the cluster summary.
+
+    Return no lines if the report shows stale data.
+    """
     if not problems or facts.stale or not facts.display.headers or "summary" in facts.display.omitted:
         return []
     lines = [f"Problem: {problem.what}" for problem in problems[:_MAX_HEADLINES]]

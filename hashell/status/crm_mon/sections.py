@@ -29,7 +29,10 @@ class HistoryLine:
 
 
 def histories(facts: Facts) -> Iterator[tuple[Node, list[HistoryLine]]]:
-    """Yield each online node that has operations to show, with its histories, in status section order."""
+    """Yield (node, resource operation histories) for each online node that has operations to show.
+
+    Nodes are in the order of the CIB's status section.
+    """
     for node in nodes_with_state(facts.ws):
         lines = []
         for name, rsc, lrm in node_histories(facts.ws, node):

@@ -52,7 +52,10 @@ def head_of(facts: Facts) -> Head:
 
 
 def _has_mixed_versions(facts: Facts) -> bool:
-    """Return whether the active cluster nodes report different feature sets. A pending node has yet to report."""
+    """Return whether the active cluster nodes report different CRM feature sets.
+
+    Pending nodes are ignored, because they have not reported one yet.
+    """
     return len({feature_set(node) for node in facts.ws.nodes if not node.pending} - {""}) > 1
 
 

@@ -29,7 +29,10 @@ def history_cache_dir() -> Path:
 
 
 def create_process_dir() -> Path:
-    """Create an empty cache directory for this process. Of those left by exited processes, keep only the newest."""
+    """Create an empty history cache directory for this process, and delete old ones.
+
+    Of the directories left by exited processes, only the newest is kept.
+    """
     base = history_cache_dir()
     ended = []
     for old in base.iterdir():
@@ -47,8 +50,9 @@ def create_process_dir() -> Path:
 
 
 def ensure_cached_dir(name: str, fill: Callable[[Path], None]) -> Path:
-    """Return the cache directory `name`, populating it with `fill` on first use. If that raises, nothing is left
-    behind.
+    """Return the named history cache directory, calling `fill` to populate it if it does not exist yet.
+
+    If `fill` raises, no partial directory remains.
     """
     target = history_cache_dir() / name
     if not target.is_dir():

@@ -1,4 +1,4 @@
-"""The events of all nodes' logs merged into one history of nodes, quorum, fencing and resources. Pure."""
+"""Merges all nodes' logs into one history of node, quorum, fencing and resource events, without I/O."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
 
 
 def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
-    """Yield each event once. A second start counts if the resource was stopped in between."""
+    """Yield cluster events without the duplicates that were logged at nearly the same time.
+
+    A second start of a resource is not a duplicate if the resource stopped in between.
+    """
     last: dict[str, Event] = {}
     for event in events:
         key = f"{event['resource']} {event['node']}" if event["resource"] else event.text
@@ -55,7 +58,10 @@ def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
 
 
 def _find_failures(lines: list[LogLine]) -> Iterator[Event]:
-    """Yield each failed operation from one of its reports, preferring those that have the output."""
+    """Yield one event per failed resource operation, even if several log lines report it.
+
+    Lines that include the agent's output are preferred.
+    """
     sources: dict[tuple[str, int], set[tuple[str, EventId]]] = defaultdict(set)
     reports = [(line, event) for line in lines if (event := line.failure)]
     for line, event in sorted(reports, key=lambda report: (not report[1]["output"], not report[1]["reason"])):
@@ -69,7 +75,7 @@ def _find_failures(lines: list[LogLine]) -> Iterator[Event]:
 
 
 def _describe(line: LogLine, names: Names) -> Iterator[Event]:
-    """Yield the entries of the history that follow from a line's event, except failed operations."""
+    """Convert a log line into node, quorum, fencing or resource events. Failed operations are skipped."""
     event = line.event
     if event is None or (event.kind == "fencing" and event["action"] == "on"):
         return

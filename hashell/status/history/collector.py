@@ -83,7 +83,7 @@ class Collector:
         self.add("collected.json", json.dumps(about).encode(), time.time())
 
     def hidden(self, pattern: str) -> list[str]:
-        """Record the directory of an unmatched glob pattern if it is unreadable, and return no paths."""
+        """Handle a glob pattern that matched no files: report its directory if unreadable, and return []."""
         self.names_in(os.path.dirname(pattern))
         return []
 
@@ -111,7 +111,7 @@ class Collector:
         self.tar.addfile(entry, io.BytesIO(data))
 
     def log(self, path: str) -> None:
-        """Add the tail of a log, decompressed, if it was modified since the start of the period."""
+        """Add a log file's decompressed tail to the archive, unless the file predates the requested period."""
         try:
             if not os.path.isfile(path) or os.path.getmtime(path) < self.wanted["start"]:
                 return
@@ -155,7 +155,7 @@ class Collector:
         return done.stdout
 
     def journal(self) -> bool:
-        """Add the journal entries of the cluster's units and programs, and return whether there were any."""
+        """Archive the cluster's systemd journal entries, and return whether there were any."""
         words = [
             "journalctl",
             "--quiet",

@@ -129,7 +129,7 @@ def _recognize_result(text: str) -> Event | None:
 
 
 def is_agent_output(text: str) -> bool:
-    """Check whether a line quotes an agent."""
+    """Return whether a log line contains output from an agent."""
     return _AGENT_OUTPUT.match(text) is not None
 
 
@@ -144,7 +144,7 @@ def is_notable(text: str) -> bool:
 
 
 def is_step(text: str) -> bool:
-    """Check whether a line reports an action of a transition."""
+    """Return whether a log line reports one of the actions executed in a scheduler transition."""
     return _STEP.match(text) is not None
 
 

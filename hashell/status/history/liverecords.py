@@ -40,7 +40,10 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
 
 
 def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
-    """Resolve host names, treating unknown ones as ssh hosts. Raises HashellError."""
+    """Return a `Host` for each name: the cluster node of that name, or else an SSH host.
+
+    Raises HashellError for an invalid name, or for an unknown node of an embedded cluster.
+    """
     by_name = {host.name: host for host in known}
     embedded = any(host.settings.embedded for host in known)
     for name in names:
@@ -65,8 +68,9 @@ class LiveRecords(Records):
     _folder: Path | None = None
 
     def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
-        """Fetch the files again if they are stale or do not cover the period. Return the results of nodes not yet
-        reported.
+        """Fetch the nodes' logs and scheduler inputs again if the local copies are stale or start too late.
+
+        Return each node's fetch result only the first time, so that its errors are shown once.
         """
         if force:
             self.silent.clear()
@@ -93,7 +97,10 @@ class LiveRecords(Records):
 
 
 def live_records(source: Source, environ: Mapping[str, str], names: Sequence[str] = ()) -> LiveRecords:
-    """Return records for the last twelve hours of all or the named nodes. Call `renew` to fetch them."""
+    """Return a handle on the last twelve hours of logs and scheduler inputs of all or the named nodes.
+
+    No files are fetched until its `renew` method is called.
+    """
     try:
         known = hosts_with_records(source, environ)
     except HashellError:

@@ -52,16 +52,19 @@ class LogLine:
         return self.declared if self.is_structured else legacy.recognize_event(self.text)
 
     def match(self, *ids: EventId) -> Event | None:
-        """Return the line's event if it has one of these ids."""
+        """Return the event that this log line reports if it is of one of the given types, else None."""
         return self.event if self.event and self.event.id in ids else None
 
     def field(self, event_id: EventId, name: str) -> str:
-        """Return a field of the line's event if that has this id, else ""."""
+        """Return the named field of this log line's event, or "" if the event is not of the given type."""
         return event[name] if (event := self.match(event_id)) else ""
 
     @property
     def failure(self) -> Event | None:
-        """The event, if it reports a failed operation. A probe that finds no agent on a node is routine."""
+        """The failed resource operation that this log line reports, or None.
+
+        A probe that finds the agent not installed is routine and does not count.
+        """
         event = self.match(EventId.OPERATION_FAILED, EventId.OPERATION_RESULT)
         if event is None or event["outcome"] not in ("", "failed"):
             return None
@@ -212,7 +215,10 @@ def merge_logs(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
 
 
 def _consume_match(times: deque[float] | None, when: float) -> bool:
-    """Remove a timestamp close to `when` from the unmatched `times`, and return whether there was one."""
+    """Return whether another log has the same message at nearly the same time, and consume that match.
+
+    `times` holds the message's unmatched timestamps in the other log.
+    """
     while times and times[0] < when - _SAME:
         times.popleft()
     if times and times[0] <= when + _SAME:

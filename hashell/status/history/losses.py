@@ -58,8 +58,9 @@ _UP = (Stage.STARTED, Stage.PROMOTED)
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step of a failover, `after` seconds since the first lost node was last seen. `about` names resources or
-    nodes.
+    """One event in a failover timeline.
+
+    `after` is the seconds since the first lost node was last seen. `about` names the affected resources or nodes.
     """
 
     after: float
@@ -89,7 +90,10 @@ class Loss:
         return self.when + next((step.after for step in signs if node in step.about.split(NAME_SEPARATOR)), 0.0)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
-        """Return the starts and promotions (of `resources`, if given), except on nodes that were lost later."""
+        """Return the failover steps that started or promoted a resource, optionally only for `resources`.
+
+        Steps on nodes that were themselves lost later are omitted.
+        """
         gone = {
             name: step.after
             for step in self.steps
@@ -118,7 +122,7 @@ class Loss:
         return total
 
     def quorum_gone(self) -> Step | None:
-        """Return the step in which quorum was lost, if no resource came up after it."""
+        """Return the failover step in which quorum was lost, or None if it was kept or a resource came up later."""
         last = next((step for step in reversed(self.steps) if step.event in (*_UP, Stage.NO_QUORUM)), None)
         return last if last is not None and last.event is Stage.NO_QUORUM else None
 
@@ -195,7 +199,7 @@ class _Ring:
 
     @property
     def when(self) -> float:
-        """The median of the formation times that the members logged."""
+        """The time at which this membership formed: the median of the times that its members logged."""
         return sorted(self.formed.values())[(len(self.formed) - 1) // 2]
 
 
@@ -241,7 +245,10 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
 
 
 def _find_rejoin_time(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
-    """Return when all lost nodes had rejoined. If one of them became DC, the survivors do not log the idle state."""
+    """Return the time at which the last lost node rejoined the cluster, or infinity if one never did.
+
+    This marks the end of a failover if a rejoined node became DC, because the survivors then do not log the idle state.
+    """
     away = set(ring.ids.split())
     for when, line in moments:
         if when >= ring.when and (back := _read_joined(line)):
@@ -252,7 +259,10 @@ def _find_rejoin_time(moments: list[tuple[float, LogLine]], ring: _Ring) -> floa
 
 
 def _find_unrelated_activity(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
-    """Return when unrelated activity began, well after all lost nodes had rejoined."""
+    """Return the time from which log lines no longer belong to a failover, or infinity.
+
+    That is the first scheduler run or resource stop well after all lost nodes have rejoined.
+    """
     whole = max(_find_rejoin_time(moments, ring) for ring in rings) + _SETTLED
     late = ((when, line) for when, line in moments if when > whole)
     return next(
@@ -310,7 +320,7 @@ def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: _Ring, names: 
 
 
 def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """Return whether `ring` is the isolated side of the same split as `other`.
+    """Return whether two partitions come from the same network split and the first is the isolated side.
 
     Each side logs the other as lost. The isolated side is the smaller one or, in a tie, the one that was fenced.
     """
@@ -329,7 +339,10 @@ def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Na
 
 
 def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """Return whether a full node saw the loss. A voter's log counts only if the survivors' logs are missing."""
+    """Return whether a node loss was logged by a node that can run resources, not only by vote-only members.
+
+    A vote-only member's log is sufficient if the logs of all other survivors are missing.
+    """
     if ring.formed.keys() - names.voters.values():
         return True
     stayed = {*names.nodes.values()}.difference(names.of_ids(ring.ids))
@@ -337,7 +350,10 @@ def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
 
 
 def _is_total_split(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
-    """Return whether `ring` comes from a split that left no partition with quorum, as after a switch failure."""
+    """Return whether a membership results from a network split that left no partition with quorum.
+
+    A switch failure is the typical cause.
+    """
     parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < _FORMING]
     parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # voters do not log quorum
     everybody = {*ring.formed, *names.of_ids(ring.ids)}
@@ -453,9 +469,9 @@ def _steps_after_rejoin(
     known: list[Step],
     names: Names,
 ) -> list[Step]:
-    """Return the steps for resources that stayed down until the lost node rejoined. Only its own log has them.
+    """Return the failover steps of resources that came back only when the lost node rejoined.
 
-    `loss` holds the node, the time it was lost, and the time recovery ended.
+    They appear only in that node's own log. `loss` is (node, time of the loss, time at which recovery ended).
     """
     node, lost, rest = loss
     back = (

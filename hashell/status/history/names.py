@@ -38,7 +38,10 @@ class Names:
         return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
 
     def beside(self, former: Names) -> Names:
-        """Return a copy that adds an earlier CIB's nodes and fence devices and uses its resource placement."""
+        """Return a copy of this name table, extended with the nodes and fence devices of an earlier CIB.
+
+        The resource placement is taken from the earlier CIB.
+        """
         nodes = {**self.nodes, **former.nodes}
         return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)
 

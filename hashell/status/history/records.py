@@ -85,7 +85,10 @@ class Records:
         return sorted(found.values(), key=lambda one: (one.when, one.number))
 
     def _saved_at(self, path: Path) -> float:
-        """Return when an input was saved, using its execution-date in a sanitized report. Raises OSError."""
+        """Return the time at which a scheduler input file was saved. Raises OSError.
+
+        In a sanitized report the modification time is wrong, so the CIB's execution-date is used.
+        """
         when = path.stat().st_mtime
         if self.source == "live":
             return when
@@ -98,7 +101,10 @@ class Records:
         return self._dates[path]
 
     def choose(self, word: str) -> PeInput:
-        """Find an input by number, name or path. "" and 0 mean the newest, -1 the previous one. Raises HashellError."""
+        """Find a saved scheduler input by number, name or path. Raises HashellError if there is none.
+
+        "" and 0 select the newest, and -1 the one before it.
+        """
         inputs = self.inputs()
         if word in ("", "0") or re.fullmatch(r"-\d+", word):
             back = 1 + int(word[1:] or 0)
@@ -130,7 +136,10 @@ class Records:
         )
 
     def choose_range(self, word: str) -> list[PeInput]:
-        """Find the inputs in an inclusive range of numbers, or a single one as in `choose`. Raises HashellError."""
+        """Return the saved scheduler inputs selected by an inclusive range such as `3:7`, or by a single name.
+
+        A single number or path is accepted too. Raises HashellError if nothing matches.
+        """
         if (match := re.fullmatch(r"(\d+)[:-](\d+)", word)) is None:
             return [self.choose(word)]
         first, last = sorted((int(match[1]), int(match[2])))

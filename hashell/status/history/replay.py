@@ -1,4 +1,4 @@
-"""Saved scheduler inputs and their logs, which the monitor steps through with [ and ]."""
+"""Replay of saved scheduler inputs and their logs, for stepping through past states in the monitor."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ class Replay:
         self.inputs = self.records.inputs()
 
     def load(self, index: int) -> Snapshot:
-        """Return a snapshot of an input as of its execution date. Raises HashellError if it is unreadable."""
+        """Return the cluster status recorded in a saved scheduler input, evaluated at its execution date.
+
+        Raises HashellError if the file is unreadable.
+        """
         chosen = self.inputs[index]
         cib = read_input(chosen.path)
         when = float(integer(cib.get("execution-date")) or chosen.when)
@@ -49,7 +52,7 @@ class Replay:
 
 
 def replay_of(source: Source) -> Replay:
-    """Return a replay of the source's locally stored history, which is empty for a CIB file."""
+    """Return a cluster's scheduler inputs and logs stored on this host, for replay. A CIB file has none."""
     if isinstance(source, FileSource):
         return Replay(Records(str(source), []))
     settings = source.settings

@@ -110,7 +110,7 @@ def _join_names(names: Sequence[str]) -> str:
 
 
 def _since(before: tuple[Step, ...], step: Step) -> float:
-    """Return the time of the previous step on the same node or the whole cluster."""
+    """Return the time of the latest earlier failover step that was on the same node or cluster-wide, or 0."""
     return next((each.after for each in reversed(before) if each.who in (step.who, RING)), 0.0)
 
 

@@ -1,4 +1,4 @@
-"""The log lines that belong to a transition, and the resources and nodes that it acted on. Pure."""
+"""Finds the log lines of a transition, and the resources and nodes that it acted on, without I/O."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _CHANGES = ("start", "stop", "promote", "demote", "migrate_to", "migrate_from")
 
 
 def is_step(line: LogLine) -> bool:
-    """Check whether a line reports an action of a transition."""
+    """Return whether a log line reports one of the actions executed in a scheduler transition."""
     if not line.is_structured:
         return legacy.is_step(line.text) and line.is_notable
     event = line.event
@@ -25,7 +25,7 @@ def is_step(line: LogLine) -> bool:
 
 
 class TransitionLog:
-    """Lines in order of time, indexed by the scheduler inputs that they name."""
+    """Chronological log lines, indexed so that the lines of one scheduler transition can be looked up."""
 
     def __init__(self, lines: list[LogLine]) -> None:
         self._lines = lines
@@ -35,9 +35,10 @@ class TransitionLog:
                 self._named[name].append(index)
 
     def of(self, name: str, when: float) -> tuple[list[LogLine], bool]:
-        """Return the lines from the trigger of a transition to its end, and whether that end was found.
+        """Return a transition's log lines from its trigger to its end, and whether the end was found.
 
-        `name` is that of its input, such as `pe-input-7`. Numbers are reused, so the lines nearest to `when` count.
+        `name` is its scheduler input, such as `pe-input-7`. These names are reused, so the occurrence nearest to `when`
+        is chosen.
         """
         named = self._named.get(name)
         if not named:
@@ -59,9 +60,9 @@ class TransitionLog:
 
 
 def tags(log: list[LogLine], name: str) -> list[str]:
-    """Return the resources and nodes that a transition acted on, and `error` if one was logged.
+    """Return the names of the resources and nodes that a transition acted on, plus "error" if it logged one.
 
-    Lines before the first that names the input belong to the previous transition.
+    Log lines before the first mention of its scheduler input belong to the previous transition and are ignored.
     """
     own = log[next((index for index, line in enumerate(log) if _read_input_name(line) == name), 0) :]
     found = {line.field(EventId.FENCING_REQUESTED, "node") for line in own} - {""}

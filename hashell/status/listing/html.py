@@ -23,7 +23,7 @@ _STYLE = """\
 
 
 class HtmlOutline(Outline):
-    """An outline that renders as an HTML page and ignores blank lines."""
+    """A builder that renders nested status lists as an HTML page. Blank lines are ignored."""
 
     is_page = True
 

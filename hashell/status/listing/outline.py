@@ -1,6 +1,6 @@
-"""Nested lists as text: two spaces a level, `* ` before every item below the top.
+"""Formats status output as nested bullet lists, indented by two spaces per level.
 
-See docs/reference/scheduler-actions.md 18.
+See section 18 of docs/reference/scheduler-actions.md.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ class Outline:
         self._bodies: list[int] = []
 
     def begin(self, heading: str, html: str | None = None) -> None:
-        """Open a list that lasts until `end`. `html` overrides the heading in HTML output."""
+        """Write a heading and start a nested list, which `end()` closes. `html` is the heading for HTML output."""
         if self.fancy:
             self.lines.append(f"{self._bullet()}{heading}:")
         self._depth += 1
@@ -27,7 +27,7 @@ class Outline:
         self._depth -= 1
 
     def begin_part(self, heading: str) -> None:
-        """Open a nested list under a new item `heading`, or without one if that is ""."""
+        """Start a nested list, first writing its heading as a list item unless the heading is empty."""
         if heading:
             self.item(heading)
         self._depth += 1
@@ -50,7 +50,7 @@ class Outline:
         return False
 
     def begin_in_item(self, heading: str) -> None:
-        """Open a list that belongs to the item or list above."""
+        """Start a list with a heading, nested inside the preceding item or list."""
         self.begin(heading)
 
     def page_only(self, spans: list[tuple[str, str]]) -> None:
@@ -76,7 +76,7 @@ class Outline:
         self.lines.append(text)
 
     def info(self, text: str) -> None:
-        """Add an unindented remark, which is omitted if `fancy` is off."""
+        """Add an unindented informational line, unless the output is meant for machine parsing."""
         if self.fancy:
             self.lines.append(text)
 

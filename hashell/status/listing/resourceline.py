@@ -29,7 +29,10 @@ _PENDING = {
 
 
 def failed_probe(ws: WorkingSet, rsc: Resource, node_name: str | None) -> str | None:
-    """Return the result of a probe that could not run on the node (on any node if None), or None if there was none."""
+    """Return the exit status text of a probe that found the resource's agent unusable on a node, or None.
+
+    Without a node name, all nodes are searched.
+    """
     top = rsc.top()
     wanted: str | None = rsc.id
     if top.variant == Variant.CLONE:

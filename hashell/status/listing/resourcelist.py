@@ -40,7 +40,7 @@ def write_resources(ws: WorkingSet, out: Outline, display: Display) -> None:
 
 
 def is_wanted(rsc: Resource, display: Display, *, brief: bool | None = None) -> bool:
-    """Return whether a top-level resource is listed individually."""
+    """Return whether the display options give a top-level resource its own entry in the status output."""
     if (display.brief if brief is None else brief) and not display.by_node and rsc.variant == Variant.PRIMITIVE:
         return False
     partly = is_active(rsc, False)
@@ -93,7 +93,7 @@ def _write_group(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
 
 
 def _hidden_members(rsc: Resource, display: Display) -> list[str]:
-    """Return a flag with the number of omitted inactive group members, if there are any."""
+    """Return a note such as `2 members inactive` for a group whose stopped members are hidden, else []."""
     count = 0 if display.inactive or not is_active(rsc) else sum(not is_active(child, False) for child in rsc.children)
     return [f"{count} member{'s' * (count != 1)} inactive"] if count else []
 
@@ -126,14 +126,20 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
 
 
 def _is_active_nowhere(rsc: Resource) -> bool:
-    """Return whether all active parts of a collective resource are unmanaged on lost nodes."""
+    """Return whether a group, clone or bundle counts as active although it has no active node.
+
+    This happens when all its active members are unmanaged and on lost nodes.
+    """
     return is_active(rsc, False) and not rsc.active_nodes
 
 
 def _needs_own_lines(
     rsc: Resource, instance: Resource, promoted: list[str], started: list[str], display: Display
 ) -> bool:
-    """Return whether a clone instance needs its own lines. If not, add its node to `promoted` or `started`."""
+    """Return whether a clone instance must be listed separately instead of in the clone's summary line.
+
+    Otherwise, a running instance's node is appended to the `promoted` or `started` list.
+    """
     if display.detail:
         return True
     partly = is_active(instance, False)

@@ -14,7 +14,7 @@ PAUSE = 5.0
 
 
 class ControllerWatch:
-    """Polls `ask` (`Cluster.silent_controller`) while `run` is active, and calls `changed` when the result changes."""
+    """Polls for an unresponsive controller daemon, and calls back when one hangs or recovers."""
 
     def __init__(self, ask: Callable[[float], Awaitable[str | None]], changed: Callable[[], None]) -> None:
         self._ask, self._changed = ask, changed
@@ -34,7 +34,10 @@ class ControllerWatch:
             await asyncio.sleep(PAUSE)
 
     def told(self, board: Board) -> Board:
-        """Return the board with any hung controller added. A result about the previous DC is discarded."""
+        """Return the cluster status annotated with the unresponsive controller daemon, if there is one.
+
+        A timeout of the DC is forgotten once another node has become DC.
+        """
         if board.dc != self._dc:
             self._dc = board.dc
             self._silent = self._silent or None

@@ -17,7 +17,10 @@ _CLOCK_TOLERANCE = 2
 
 
 def is_settled(board: Board) -> bool:
-    """Return whether the board has an active DC. Until then, a newly started node lacks the cluster's state."""
+    """Return whether the cluster status shows an active DC.
+
+    Until it does, a newly started node has incomplete cluster state.
+    """
     return any(node.dc and node.state not in ("offline", "UNCLEAN", "pending") for node in board.nodes)
 
 
@@ -61,7 +64,10 @@ class ObservedEvents:
 
 
 def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
-    """Keep a fencing result after its request. Its timestamp has whole seconds only, so it can appear earlier."""
+    """Return the event, with its time adjusted if a fencing result would sort before its request.
+
+    This can happen because fencing results have whole-second timestamps.
+    """
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return (
         replace(event, when=latest)

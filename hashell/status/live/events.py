@@ -31,9 +31,10 @@ _FENCING = {"success": EventId.FENCING_SUCCEEDED, "failed": EventId.FENCING_FAIL
 
 
 def events_between(old: Board, new: Board, when: float, cib: etree._Element | None = None) -> list[Event]:
-    """Return the events between two boards. `when` is the time of `new`, used for events without their own timestamp.
+    """Compare two cluster status snapshots and return the changes as events.
 
-    With the `cib` of `new`, stopped instances can be distinguished from those being reprobed, as after a refresh.
+    Events without their own timestamp get `when`, the time of the newer snapshot. If its CIB is given, stopped
+    instances are distinguished from those being reprobed, as after a refresh.
     """
     found = [*_cluster(old, new, when), *_nodes(old, new, when), *_resources(old, new, when, cib)]
     known = {(f.resource, f.node, f.operation, f.when) for f in old.failures}
@@ -139,7 +140,10 @@ def _describe_change(was: ResourceView, now: ResourceView, node: str) -> str:
 
 
 def _by_place(views: Iterable[ResourceView], clones: Collection[str]) -> dict[tuple[str, str], ResourceView]:
-    """Index views by (id, ""), or by (id, node) for anonymous clones, whose instance numbers are not stable."""
+    """Index resource states by a key that is stable across status snapshots.
+
+    The key is (id, ""), or (id, node) for anonymous clones, whose instance numbers can change.
+    """
     return {(r.id, node): r for r in views for node in (r.nodes if r.id in clones else ("",))}
 
 
@@ -157,7 +161,10 @@ def _find_erased(places: Iterable[tuple[str, str]], new: Board, cib: etree._Elem
 def _removal_events(
     places: Iterable[tuple[str, str]], old: Board, new: Board, when: float, forgotten: Collection[tuple[str, str]]
 ) -> Iterator[Event]:
-    """Yield events for entries that left the board: stopped or reprobed instances, and deleted resources."""
+    """Yield events for resources that disappeared between two status snapshots.
+
+    These are stopped or reprobed clone instances, and deleted resources.
+    """
     wholes = {r.key: r for r in new.resources if not r.depth}
     within: dict[str, str] = {}
     whole = ""

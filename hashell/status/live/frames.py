@@ -35,7 +35,10 @@ def cib_frame(cib: etree._Element) -> bytes:
 def fencing_frame(
     events: Iterable[FencingEvent], silent: HungController | None = None, ring: RingView | None = None
 ) -> bytes:
-    """Encode the fencing history as a frame, with the hung controller `silent` and the membership if given."""
+    """Encode the fencing history as a NUL-terminated XML frame for the status stream.
+
+    The frame also carries the unresponsive controller (`silent`) and the membership (`ring`), if given.
+    """
     root = etree.Element("fence_history")
     if silent is not None:
         root.set("silent", silent[0])
@@ -48,7 +51,7 @@ def fencing_frame(
 
 
 def add_ring(root: etree._Element, ring: RingView | None) -> None:
-    """Add the members and votes to a frame, if known. `decode_ring` decodes them."""
+    """Append the cluster members and their quorum votes, if known, to an XML frame of the status stream."""
     if ring is None or (votes := ring.votes) is None:
         return
     counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
@@ -83,7 +86,7 @@ def decode_ring(root: etree._Element) -> RingView | None:
 
 
 def decode_hung_controller(root: etree._Element) -> HungController | None:
-    """Decode the hung controller from a fencing frame, or return None."""
+    """Return the unresponsive controller daemon that a status stream frame reports, or None."""
     node = root.get("silent")
     return None if node is None else (node, integer(root.get("since")))
 

@@ -34,7 +34,10 @@ Histories = dict[tuple[str, str], bytes]  # serialized history by (node id, reso
 
 
 class Reader:
-    """Builds successive snapshots of one cluster. `whole` counts the full reads."""
+    """Builds successive status snapshots of one cluster, incrementally where possible.
+
+    `whole` counts how often the entire CIB had to be processed.
+    """
 
     def __init__(self) -> None:
         self._shot: Snapshot | None = None
@@ -107,7 +110,10 @@ class Reader:
 
 
 def _fingerprint(cib: etree._Element) -> tuple[bytes, Histories]:
-    """Serialize a CIB for comparison: everything except histories and update counters, and each history separately."""
+    """Serialize a CIB in parts, to detect whether only resource operation histories have changed.
+
+    Return the CIB without histories and update counters, and the histories by (node id, resource).
+    """
     histories: Histories = {}
     rest = [etree.tostring(child) for child in cib if child.tag != "status"]
     rest += [repr(pair).encode() for pair in cib.attrib.items() if pair[0] not in _COUNTERS]
@@ -137,7 +143,7 @@ def _tops(cib: etree._Element) -> dict[str, etree._Element]:
 
 
 def _reduce_cib(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._Element:
-    """Return a reduced CIB with only the top-level resources `tops` and no constraints."""
+    """Return a copy of the CIB that has only the given top-level resources and no constraints."""
     root = etree.Element("cib", _attributes(cib))
     configuration = etree.SubElement(root, "configuration")
     for section in cib.iterfind("configuration/*"):
@@ -168,7 +174,10 @@ def _attributes(element: etree._Element) -> dict[str, str]:
 
 
 def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:
-    """Return the old board with `tops` replaced from `part`, or None if the change may affect anything else."""
+    """Merge the recomputed status of some top-level resources into the previous cluster status.
+
+    Return None if the change may affect other resources or nodes.
+    """
     if part.failures or [(n.name, n.state) for n in part.nodes] != [(n.name, n.state) for n in old.nodes]:
         return None
     if any(view.idle for view in part.resources) and any(view.rests or view.demoted for view in old.resources):

@@ -25,7 +25,7 @@ _REACTION_SECONDS = 5.0
 
 @dataclass(frozen=True)
 class State:
-    """A cluster's CIB at one point in time. `words` describes where it came from."""
+    """A cluster's CIB at one point in time, with a description of its origin."""
 
     cib: etree._Element
     words: str

@@ -27,7 +27,10 @@ def placeholder_entry(one: PeInput) -> TimelineEntry:
 
 
 def decisions(inputs: Sequence[PeInput], own: Sequence[Change]) -> Iterator[TimelineEntry]:
-    """Yield entries for the changes made on this host (`own`), then for transitions and other changes, newest first."""
+    """Yield history timeline entries for scheduler transitions and configuration changes.
+
+    Changes made on this host (`own`) come first. The rest is derived from saved scheduler inputs, newest first.
+    """
     newer: tuple[PeInput, etree._Element] | None = None
     yield from (_local_change_entry(change) for change in own)
     for one in reversed(inputs):
@@ -51,7 +54,10 @@ def _local_change_entry(change: Change) -> TimelineEntry:
 def _change_entry(
     older: etree._Element, one: PeInput, newer: etree._Element, own: Sequence[Change]
 ) -> TimelineEntry | None:
-    """Return an entry for the configuration changes between two inputs, excluding those made on this host."""
+    """Return a timeline entry for the configuration changes between two saved scheduler inputs, or None.
+
+    Changes made on this host are excluded, because they have their own entries.
+    """
     first, last = CibVersion.of(older), CibVersion.of(newer)
     if first[:2] == last[:2]:
         return None

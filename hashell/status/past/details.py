@@ -71,7 +71,7 @@ def _plan(one: PeInput) -> list[str]:
 
 
 def _configuration_diff(inputs: list[PeInput], followed: PeInput | None) -> list[str]:
-    """Return the configuration diff between the input `followed` and the previous one."""
+    """Return the configuration diff between a saved scheduler input and the one before it."""
     place = inputs.index(followed) if followed is not None else 0
     if not place:
         return ["the previous configuration is not available"]

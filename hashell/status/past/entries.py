@@ -65,8 +65,9 @@ def from_logs(lines: list[LogLine], names: Names) -> list[TimelineEntry]:
 
 
 def merge_timeline(read: Iterable[TimelineEntry], seen: Sequence[Event], until: float) -> list[TimelineEntry]:
-    """Merge entries from the logs with the events `seen` by the monitor, newest first. The logs cover the time to
-    `until`.
+    """Merge timeline entries from the logs with the events that the monitor observed, newest first.
+
+    `until` is the time at which the logs end; of the earlier observed events, only fencing is kept.
     """
     own = [TimelineEntry.of(event) for event in seen if event.when > until or event.kind == "fencing"]
     fenced = [(one.when, one.subject) for one in own if one.kind is Kind.FENCING]
@@ -75,7 +76,7 @@ def merge_timeline(read: Iterable[TimelineEntry], seen: Sequence[Event], until: 
 
 
 def _is_in_fencing_history(one: TimelineEntry, fenced: Iterable[tuple[float, str]]) -> bool:
-    """Return whether the more detailed fencing history already has this entry."""
+    """Return whether a fencing entry from the logs duplicates an event in the fencer's history."""
     return any(abs(one.when - when) <= _CLOCK_TOLERANCE and node == one.subject for when, node in fenced)
 
 

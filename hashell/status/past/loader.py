@@ -30,10 +30,11 @@ _BATCH_SECONDS = 0.5
 
 @dataclass(frozen=True)
 class TimelineBatch:
-    """A batch of timeline entries for `part` (logs or decisions). With `anew`, it replaces that part's earlier batches.
+    """A batch of history timeline entries, delivered while loading is in progress.
 
-    `until` is the end of the logs read, in epoch seconds. `gaps` lists missing nodes with the reason, and `whole` marks
-    the final batch.
+    `part` is their origin ("logs" or "decisions"), and `anew` replaces earlier batches of that origin. `until` is the
+    end of the logs read, in epoch seconds. `gaps` lists missing nodes with the reason, and `whole` marks the final
+    batch.
     """
 
     part: str
@@ -96,7 +97,7 @@ class Past:
 
 
 def _fetch(piece: Records) -> tuple[Records, list[str]]:
-    """Fetch the records' files if necessary, and return the records with a message for each node that failed."""
+    """Fetch logs and scheduler inputs if they are remote, and return them with an error per failed node."""
     if not isinstance(piece, LiveRecords):
         return piece, []
     answers = piece.renew(_ignore_progress)
@@ -128,5 +129,5 @@ def open_past(kind: str, what: Sequence[str], start: float) -> Past:
 
 
 def _of_hosts(hosts: Sequence[Host], start: float, own: Sequence[Change] = ()) -> Past:
-    """Return a history that fetches each host separately, so that an unresponsive one does not delay the others."""
+    """Return a history loader that queries each host separately, so that a hung host delays no other."""
     return Past([LiveRecords("live", [], start=start, hosts=[host]) for host in hosts], start, own)

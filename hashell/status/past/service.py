@@ -70,7 +70,7 @@ class Service:
 
 
 def _state(inputs: Any, end: dict[str, Any]) -> State | None:
-    """Return the state for one side of a comparison, given as a time or as the current CIB."""
+    """Return one of the two cluster states to compare, which the request gives as a time or as CIB XML."""
     return State(parse(end["cib"].encode()), "current state") if "cib" in end else state_at(inputs, end["when"])
 
 

@@ -1,4 +1,4 @@
-"""The reasons why configured nodes are outside the membership (pure)."""
+"""The reasons why configured nodes have not joined the cluster membership. Does no I/O."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Absence:
 
     @classmethod
     def from_rejection(cls, node: str, kind: str) -> Absence:
-        """Derive the cause from the kind of error for which the node's packets are rejected, "" for none."""
+        """Create the record of an absent node from the reason why its packets are rejected ("" if they are not)."""
         if kind in ("", "key"):
             return cls(node, kind)
         return cls(node, "rejected", _REJECTIONS.get(kind, "different transport or crypto settings"))
@@ -54,20 +54,23 @@ class Absence:
         return self.cause not in ("", "failed")
 
     def describe(self) -> tuple[str, str, str]:
-        """Return the message for a known cause, the next command, and advice with {} in place of that command."""
+        """Return (message, suggested command, advice) for a node that is absent from the cluster.
+
+        The cause must be known. The advice has a {} placeholder for the command.
+        """
         message, command, advice = _CAUSES[self.cause]
         detail = f" ({self.detail})" if self.detail else ""
         return message.format(node=self.node, detail=detail), command.format(node=self.node), advice
 
     def explain(self) -> str:
-        """Return the message for a known cause, followed by the advice."""
+        """Return a message on why the node is absent from the cluster and how to fix it. The cause must be known."""
         message, command, advice = self.describe()
         return message + advice.format(f"`{command}`")
 
 
 @dataclass(frozen=True)
 class Membership:
-    """The nodes that the local partition lacks."""
+    """The nodes missing from the local partition, and whether wait_for_all is withholding quorum."""
 
     absent: tuple[Absence, ...] = ()
     waits_for_all: bool = False  #: the partition has enough votes, and only wait_for_all withholds quorum

@@ -59,7 +59,10 @@ class LeaseView:
         return self.state == "held" and not self.reason
 
     def under(self, cib: _Element) -> LeaseView:
-        """Return the lease state that results from `cib`, naming any setting that disables leases."""
+        """Return this node's fencing lease state as it would be with the configuration in `cib`.
+
+        If a setting disables leases, it is given as the reason.
+        """
         against, command = _find_lease_obstacle(cib)
         if against and self.state != "muted":
             spare = self.spare or against == "no-quorum-policy=ignore"
@@ -79,7 +82,7 @@ class LeaseView:
         return self.command if self.state == "none" else ""
 
     def advice(self) -> str:
-        """Return the text that accompanies the remedy, with {} in place of the command."""
+        """Return a hint on repairing the fencing lease, with a {} placeholder for the suggested command."""
         return "{} shows how to fix it" if self.state == "muted" and self.stale else "{} changes that"
 
     def text(self) -> str:
@@ -165,7 +168,10 @@ async def lease_of(source: Source | None) -> LeaseView | None:
 
 
 async def expected_lease(source: Source | None) -> LeaseView | None:
-    """Return the lease state like `lease_of`, adding whether quorum would survive another node failure."""
+    """Return the node's fencing lease state, including whether quorum would survive another node failure.
+
+    Return None for a CIB file, an embedded cluster or a node without lease support.
+    """
     lease = await lease_of(source)
     if lease is None or not isinstance(source, LiveSource):
         return None

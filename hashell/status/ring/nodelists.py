@@ -27,7 +27,11 @@ class NodeLists:
         return [name for name in self.file if name.casefold() not in ring & there]
 
     def going(self, away: Iterable[str]) -> list[str]:
-        """Return the nodes removed from corosync.conf that are still loaded or among the CIB's offline nodes `away`."""
+        """Return the nodes whose removal from the cluster is incomplete.
+
+        They are gone from corosync.conf, but the membership daemon still knows them or the CIB lists them as offline
+        (`away`).
+        """
         left = _casefold_all(self.file)
         return [name for name in dict.fromkeys((*self.ring, *away)) if name.casefold() not in left]
 

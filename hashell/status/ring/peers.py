@@ -37,7 +37,10 @@ def find_authkey(settings: NodeSettings, conf: CorosyncText) -> Path | None:
 
 
 def inspect_absent_nodes(source: Source, membership: Membership, timeout: float = _TIMEOUT) -> Membership:
-    """Return `membership` with the causes that the absent hosts reveal. Only root on a real node can ask them."""
+    """Diagnose over SSH why nodes are absent from the cluster, and return the membership with the causes.
+
+    It is returned unchanged unless this process runs as root on a real cluster node.
+    """
     if not membership.absent or not isinstance(source, LiveSource) or source.settings.embedded or os.geteuid():
         return membership
     try:
@@ -64,7 +67,10 @@ def inspect_absent_nodes(source: Source, membership: Membership, timeout: float 
 
 
 def diagnose(known: Absence, output: str, conf: CorosyncText, own_digest: str) -> Absence:
-    """Return the cause that follows from a host's `output`, or `known` if that adds nothing."""
+    """Determine why a node has not joined the cluster, from the output of the diagnostic script run on it.
+
+    If the output is inconclusive, return the previous diagnosis (`known`).
+    """
     if output.count("\n") < 3:
         return known
     age, digest, failure, text = output.split("\n", 3)

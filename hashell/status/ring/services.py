@@ -232,4 +232,4 @@ async def reload(settings: NodeSettings) -> None:
 
 
 def _ignore(*event: object) -> None:
-    """Discard an event."""
+    """Do nothing: the callback for membership service notifications that are not needed."""

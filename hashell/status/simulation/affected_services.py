@@ -43,7 +43,10 @@ def _find_addresses(cib: _Element) -> dict[str, str]:
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
-    """Yield the top-level resources that contain `names`, with their affected addresses except `changed`."""
+    """Yield a label such as `web (192.0.2.9)` for each top-level resource that contains a named resource.
+
+    The label lists the affected IP addresses, except those in `changed`.
+    """
     served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):
         inside = {each.get("id") for each in top.iter("primitive", *CONTAINERS)}

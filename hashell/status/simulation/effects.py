@@ -44,11 +44,11 @@ def effects(
     silent: Collection[int] = (),
     whole: bool = False,
 ) -> list[str]:
-    """Describe the actions that the CIB `wanted` would cause and the `present` one does not.
+    """Describe the additional cluster actions that changing the CIB from `present` to `wanted` would cause.
 
-    Changes of the kinds `asked` to the resource `subject` are omitted, because the user requested them. `silent` holds
-    the ids of lost nodes whose leases have expired. `whole` disables truncation. Raises HashellError if the scheduler
-    rejects the CIB.
+    Actions that the user requested (the kinds in `asked`, on the resource `subject`) are omitted. `silent` holds the
+    ids of lost nodes whose fencing leases have expired. `whole` disables truncation. Raises HashellError if the
+    scheduler rejects the CIB.
     """
     is_edited = not are_elements_equal(present.find("configuration"), wanted.find("configuration"))
     plan = plan_after_cleanup if is_edited else plan_of  # only configuration changes clear failures
@@ -92,7 +92,10 @@ def _client_visible_effects(present: _Element, wanted: _Element, plan: Plan) -> 
 def _group_changes(
     changes: list[ResourceChange], own: set[str]
 ) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:
-    """Group similar changes, ordered with the subject's own first, and otherwise from stops to starts."""
+    """Group predicted resource changes by action and node, so that each group fits in one sentence.
+
+    The resources that the user acted on (`own`) come first; apart from that, stops precede starts.
+    """
     order = list(_TEXTS)
     groups: dict[tuple[bool, str, str, str], list[str]] = {}
     for change in changes:

@@ -14,7 +14,7 @@ _SPEC = re.compile(
 
 @dataclass(frozen=True)
 class Injection:
-    """An operation result put into the history before the run."""
+    """A fake operation result that is added to the CIB's resource history before a simulation."""
 
     text: str
     rsc: str

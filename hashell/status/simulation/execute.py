@@ -36,7 +36,7 @@ class _Synapse:
 
 
 class Executor:
-    """Runs the synapses of one graph in passes until nothing fires any more."""
+    """Simulates a transition graph by repeatedly executing the actions whose prerequisites are complete."""
 
     def __init__(
         self, ws: WorkingSet, graph: _Element, recorder: Recorder, out: Outline, failures: Sequence[FailSpec] = ()

@@ -47,11 +47,17 @@ class Forecast:
     problem: str = ""  # why the prediction failed, if it did
 
     def relative_to(self, before: Forecast) -> Forecast:
-        """Return a copy that separates out the steps also present in `before`, the forecast without the change."""
+        """Return a copy of this forecast that distinguishes a change's effects from actions that happen anyway.
+
+        `before` is the forecast for the unchanged configuration.
+        """
         return replace(self, baseline=before.plan)
 
     def without(self, absent: Collection[str]) -> Forecast:
-        """Return a copy in which the resources `absent` cannot start, so that their moves and restarts become stops."""
+        """Return a copy of this forecast that assumes the given resources cannot start.
+
+        Their moves and restarts become stops.
+        """
         return replace(self, unstartable=self.unstartable.union(absent)) if absent else self
 
     @cached_property
@@ -106,7 +112,7 @@ class Forecast:
 
     @property
     def anyway(self) -> tuple[str, ...]:
-        """The steps that the cluster takes without the change as well."""
+        """The predicted actions that the cluster would take even without the configuration change."""
         return tuple(step.text for step in self._unrelated if step.counted != BLOCKED)
 
     @property
@@ -115,7 +121,7 @@ class Forecast:
         return tuple(dict.fromkeys(step.about for step in self._unrelated if step.counted == BLOCKED))
 
     def line(self) -> str:
-        """Format the summary and the steps on one line."""
+        """Format the action counts and the list of predicted actions on one line."""
         if self.problem:
             return f"no plan: {self.problem}"
         first = _in_a_line(self.steps)
@@ -164,7 +170,7 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
 
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
-    """Return the JSON-serializable result of a front end's query."""
+    """Return a CIB's predicted actions (query "plan") or else its node loss table, as JSON-serializable data."""
     return encode_forecast(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
 
 

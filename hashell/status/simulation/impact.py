@@ -67,7 +67,10 @@ def find_duplicated_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 
 
 def find_fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
-    """Return the nodes that a stop would get fenced, because it ends their transient maintenance."""
+    """Return those of `nodes` that would be fenced if cluster services were stopped on them.
+
+    Stopping clears a transient maintenance attribute while the node's resources are still running.
+    """
     if schedule_cib(cib).working_set.in_maintenance:
         return []
     pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")

@@ -34,7 +34,10 @@ if TYPE_CHECKING:
 def copy_with_injections(
     cib: _Element, changes: Injections, refuse: Callable[[str], None]
 ) -> tuple[_Element, list[str]]:
-    """Return a copy of the CIB with `changes` applied, and a description of each. Errors are passed to `refuse`."""
+    """Return a copy of the CIB with simulated events applied, and a description of each event.
+
+    Errors are reported to the `refuse` callback.
+    """
     merged, now = deepcopy(cib), host_now()
     ws = new_working_set(deepcopy(cib), now=now)
     unpack_cluster(ws)
@@ -46,7 +49,10 @@ def copy_with_injections(
 def inject(
     ws: WorkingSet, recorder: Recorder, changes: Injections, out: Outline, refuse: Callable[[str], None]
 ) -> None:
-    """Apply `changes` to the recorder's CIB and list them in `out`. Invalid ones are passed to `refuse` and skipped."""
+    """Apply simulated quorum, watchdog, node, ticket and operation events to a CIB, and list them in `out`.
+
+    Invalid events are reported to the `refuse` callback and skipped.
+    """
     cib = recorder.cib
     out.begin("Performing Requested Modifications")
     if changes.quorum is not None:

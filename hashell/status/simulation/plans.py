@@ -53,12 +53,12 @@ class Plan(NamedTuple):
 
     @property
     def fencing(self) -> dict[str, str]:
-        """The reason for fencing, by the name of each node that will be fenced."""
+        """A mapping from each node that will be fenced to the reason."""
         return {action.node: action.reason for action in self.nodes if action.fences}
 
     @property
     def condemned(self) -> dict[str, str]:
-        """The reason for fencing, by the name of each node that needs it, even if no device can fence it."""
+        """A mapping from each node that needs fencing to the reason, including nodes that no device can fence."""
         return {action.node: action.reason for action in self.nodes if action.fences or action.task == CANNOT_FENCE}
 
     @property
@@ -129,7 +129,10 @@ def schedule_cib(
 
 
 def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
-    """Return the plan for a CIB with a status section. `silent` is as in `schedule_cib`."""
+    """Run the scheduler on a CIB that includes status, and return the predicted actions.
+
+    `silent` holds the ids of lost nodes whose fencing leases have expired; pass None for a saved scheduler input.
+    """
     return plan_from(schedule_cib(cib, silent).working_set)
 
 
@@ -169,5 +172,8 @@ def transition_dot(question: etree._Element) -> str:
 def score_lines(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = True, utilization: bool = False
 ) -> list[str]:
-    """Return a CIB's assignment scores or remaining node capacities as lines. `silent` is as in `schedule_cib`."""
+    """Run the scheduler on a CIB, and return its placement scores or remaining node capacities as text.
+
+    `silent` holds the ids of lost nodes whose fencing leases have expired; pass None for a saved scheduler input.
+    """
     return list(schedule_cib(cib, silent, scores=scores, utilization=utilization).scores)

@@ -32,9 +32,9 @@ PLACEHOLDER_NODES = ("node1", "node2")
 
 
 def as_if_up(cib: _Element, names: Collection[str] = ()) -> tuple[_Element, tuple[str, ...]]:
-    """Return a copy of `cib` in which the nodes `names` (by default all) are online, and the nodes this started.
+    """Simulate starting the named nodes (by default all), and return (new CIB, nodes that were started).
 
-    Their resource history is erased. The copy has quorum if more than half of all nodes are online.
+    Their resource history is erased. The new CIB has quorum if more than half of all nodes are online.
     """
     result = deepcopy(cib)
     nodes = [node for node in result.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
@@ -135,7 +135,7 @@ class Recorder:
     def lrm_resource(
         self, node: str, node_id: str | None, name: str, primitive: _Element, config_name: str = ""
     ) -> tuple[_Element, bool]:
-        """Find or create a resource's history element on a node, and return it with whether it is the only match."""
+        """Find or create a resource's `lrm_resource` element on a node. Return (element, whether it is unique)."""
         state = self.node_state(node, node_id)
         lrm = state.find("lrm")
         if lrm is None:

@@ -1,4 +1,7 @@
-"""One simulation from input to revised status, as text (docs/reference/scheduler-actions.md 18)."""
+"""Runs one cluster simulation and prints the initial status, the transition and the resulting status.
+
+See section 18 of docs/reference/scheduler-actions.md.
+"""
 
 from __future__ import annotations
 
@@ -83,7 +86,7 @@ class Simulation:
 
     @property
     def now(self) -> DateTime:
-        """The effective time."""
+        """The date and time that the simulation treats as current."""
         return self.model.now
 
     @collector_paused()
@@ -101,7 +104,11 @@ class Simulation:
             raise HashellError(*self._model.messages, exit_code=ExitCode.OLD)
 
     def _scheduler_input(self) -> _Element:
-        """Return a copy of the CIB as scheduler input, prepared for leases as the DC would if `silent` is set."""
+        """Return a copy of the CIB to pass to the scheduler.
+
+        If the request specifies which nodes' fencing leases have expired, the copy is adjusted as the DC would adjust
+        it.
+        """
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
             from hashell.model.lease_policy import SchedulerInputPreparer

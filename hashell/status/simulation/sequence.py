@@ -22,7 +22,7 @@ def sort_by_start_order(working_set: WorkingSet, changes: Sequence[ResourceChang
 
 
 def _place(last: Action, places: dict[int, int]) -> None:
-    """Assign topological positions in `places` to an action and all its prerequisites."""
+    """Number an action and its prerequisites in dependency order, storing the numbers by id in `places`."""
     seen = {last.id}
     path = [(last, iter(last.before))]
     while path:

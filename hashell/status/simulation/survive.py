@@ -124,7 +124,10 @@ class Survival:
         self.losses += self._failures()
 
     def _failures(self) -> Iterator[Loss]:
-        """Yield a failure for each managed instance that runs or will start, except devices and connections."""
+        """Yield a failure scenario for each managed resource instance that is running or about to start.
+
+        Fence devices and remote node connections are skipped.
+        """
         for leaf in self._leaves():
             special = leaf.fence_device or leaf.removed or leaf.is_remote_connection
             node = current_or_planned_node(leaf)
@@ -145,7 +148,7 @@ class Survival:
         return [] if self._board is None else [doubt.what for doubt in report_failed_devices(self._board)]
 
     def outcomes(self) -> Iterator[Outcome]:
-        """Yield the outcome of each fault in `losses`."""
+        """Simulate each of the given node losses or resource failures, and yield its outcome."""
         for loss in self.losses:
             yield self.outcome(loss)
 
@@ -190,7 +193,10 @@ class Survival:
         return find_fencing_gaps(cib, self._users) if self.usual.have_fencing else self.names
 
     def _without_successors(self, after: Places, unfenced: Collection[str]) -> Places:
-        """Return the placement without failover from `unfenced` nodes, which may still run their resources."""
+        """Correct a predicted placement so that no resource fails over from a node that was not fenced.
+
+        Such a node may still be running its resources.
+        """
         kept = {unit: old for unit, old in self.places.items() if set(old) & set(unfenced)}
         return {unit: tuple(n for n in new if n in kept.get(unit, new)) for unit, new in after.items()}
 

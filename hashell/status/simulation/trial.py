@@ -30,7 +30,7 @@ class TrialStatus:
         return pretty(self.cib) != pretty(self.original)
 
     def apply_to(self, cib: Element) -> Element:
-        """Return a copy of `cib` with this status, quorum and DC."""
+        """Return a copy of `cib` whose status section, quorum flag and DC come from the simulated status."""
         result = copy.deepcopy(cib)
         old, new = result.find("status"), self.cib.find("status")
         if old is not None:

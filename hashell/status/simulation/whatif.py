@@ -80,7 +80,10 @@ def _simulate(
 
 
 def _describe_down(survival: Survival, outcome: Outcome) -> Iterator[str]:
-    """Describe the resources that end up down without a stop action: those on a lost node or about to start."""
+    """Describe the resources that a simulated fault leaves down although no stop is scheduled for them.
+
+    These ran on a lost node or were about to start. Clones left without a promoted instance are included.
+    """
     stopped = {
         name
         for top in survival.usual.resources

@@ -28,7 +28,7 @@ _STATES = {
 
 
 def required(rsc: Resource, *tasks: str) -> list[Action]:
-    """Return the resource's required actions, in the order of `tasks`."""
+    """Return the resource's non-optional scheduled actions of the given types, in the order of those types."""
     return [a for task in tasks for a in rsc.actions_by_task.get(task, ()) if not a.optional]
 
 
@@ -46,7 +46,10 @@ def blocked_start_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Caus
 
 
 def quorum_cause(case: Case, policy: str) -> Cause:
-    """Return the cause for missing quorum. It never suggests starting an unclean node, which may be running."""
+    """Explain that resources cannot run because the cluster has no quorum, and suggest a command.
+
+    It never suggests starting an unclean node, which may still be running.
+    """
     away = [n for n in case.ws.nodes if not n.online and not n.is_pacemaker_remote()]
     stopped = next((n for n in away if not n.unclean), None)
     id = case.option("no-quorum-policy")
@@ -83,7 +86,7 @@ def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]
 
 
 def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: int) -> list[Cause]:
-    """Explain how the unrunnable action `cause` blocks `action`."""
+    """Explain why a scheduled action is blocked by another action that cannot run."""
     first, then = cause.rsc, action.rsc
     if first is None:
         return _gate(case, action, cause, depth)
@@ -136,7 +139,7 @@ def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
 
 
 def pending_inputs(case: Case, rsc: Resource) -> list[Cause]:
-    """Return the actions in this transition that the resource's next action waits for, as causes."""
+    """Explain which fencing or other resources' actions must finish before the resource's next action."""
     found: list[Cause] = []
     for action in required(rsc, "stop", "demote", "migrate_to", "start", "promote"):
         if action.interval_ms or not action.runnable:

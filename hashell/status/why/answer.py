@@ -88,7 +88,7 @@ class Explanation:
         return {**told, "unseen": list(self.unseen)} if self.unseen else told
 
     def in_short(self) -> str:
-        """Return the first answer and its chain of decisive causes on one line."""
+        """Summarize the explanation on one line: its first statement, followed by the chain of main causes."""
         if not self.answers:
             return f"no information about {self.resource or self.node}"
         parts, causes = [self.answers[0].text], self.answers[0].causes

@@ -1,4 +1,4 @@
-"""Explanations of the bans and score contributions that the scheduler's ledger records for a resource on a node."""
+"""Explains why the scheduler bans a resource from a node, and what makes up its score there."""
 
 from __future__ import annotations
 
@@ -74,7 +74,10 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 
 
 def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
-    """Return the cause for an internal ban that represents a stop begun before the node joined, otherwise None."""
+    """Explain an internal ban that exists because a resource is still stopping on a newly joined node.
+
+    Return None for any other constraint.
+    """
     ground = stopping_resource_of_ban(constraint)
     text = f"{ground} is still stopping on {node.name}; the cluster continues automatically afterwards"
     return Cause(kind="action", node=node.name, text=text) if ground else None
@@ -225,7 +228,7 @@ def _has_remedy(causes: tuple[Cause, ...]) -> bool:
 
 
 def _promotion(case: Case, clone: Resource) -> tuple[Cause, ...]:
-    """Return the first cause for a clone having no promoted instance."""
+    """Return the main reason why a clone has no promoted instance, or an empty tuple if none is known."""
     for leaf in clone.leaves():
         answer = case.role_answer(leaf)
         if answer is not None and answer.causes:
@@ -258,7 +261,10 @@ def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
 
 
 def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resource, tuple[Cause, ...]]:
-    """Return the first of `rsc` and its mandatory dependents that is directly banned from the node, with the cause."""
+    """Find which resource in a chain of mandatory colocations is itself banned from the node, and why.
+
+    The search starts at `rsc` and follows its dependents. If none is banned, return `rsc` without a cause.
+    """
     found, at = [rsc], 0
     while at < len(found):
         others = (Kind.COLOCATION, Kind.DEPENDENT, Kind.STOPPED)
@@ -272,7 +278,7 @@ def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) ->
 
 
 def _other_colocation_causes(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
-    """Return the cause if a colocation with a resource other than `rsc` bans `other` from the node."""
+    """Explain how a colocation with a third resource bans this resource's partner from the node, if one does."""
     for entry in case.entries(other, node) if depth < MAX_CAUSE_DEPTH else ():
         if entry.kind == Kind.COLOCATION and is_ban(entry) and entry.other is not rsc:
             return tuple(_colocation(case, other, entry, node, depth)[:1])

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 def colocation_causes(
     case: Case, rsc: Resource, node: Node, why: Callable[[Resource], list[Cause]], depth: int
 ) -> list[Cause]:
-    """Return the colocation that determines the placement, if any, using `why` to explain its primary's placement."""
+    """Explain which colocation constraint placed the resource on its node; empty if none did.
+
+    The `why` callback explains the placement of the resource that it follows.
+    """
     leader = _find_deciding_partner(case, rsc, node)
     if leader is None:
         return []
@@ -33,7 +36,10 @@ def colocation_causes(
 
 
 def _find_deciding_partner(case: Case, rsc: Resource, node: Node) -> ColocationPartner | None:
-    """Return the colocation partner (in a group, the first member) that keeps `rsc` off another usable node."""
+    """Return the colocated resource that keeps this resource off an otherwise usable node, or None.
+
+    Within a group, the chain is followed back to the first member.
+    """
     for other in case.ws.nodes:
         if other is node or not is_node_available(other) or any(map(_is_own, ban_causes(case, rsc, other))):
             continue
@@ -50,5 +56,5 @@ def _find_deciding_partner(case: Case, rsc: Resource, node: Node) -> ColocationP
 
 
 def _is_own(cause: Cause) -> bool:
-    """Return whether the cause bans the node independently of other resources."""
+    """Return whether a resource's ban from a node has a cause other than colocation with another resource."""
     return cause.kind not in (Kind.COLOCATION, Kind.DEPENDENT)

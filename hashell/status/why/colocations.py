@@ -39,7 +39,7 @@ class ColocationPartner:
 
 
 def find_colocation_partner(case: Case, rsc: Resource, entry: Entry) -> ColocationPartner | None:
-    """Return the colocation partner that a ledger entry refers to, or None."""
+    """Return the other resource of the colocation behind a recorded scheduler decision, or None."""
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
     return (
         ColocationPartner(case, rsc, entry, entry.other, coloc)

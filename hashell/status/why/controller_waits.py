@@ -1,4 +1,4 @@
-"""The DC's waits as part of an explanation: delays that the scheduler's decision does not show."""
+"""Adds to a `why` explanation the events that the DC is waiting for, which the scheduler cannot see."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.status.why.answer import Answer, Cause, Explanation
 
 
 def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wait]) -> Explanation:
-    """Return the explanation of a resource or node, preceded by the waits that concern it."""
+    """Prepend to a resource's or node's explanation the related events that the DC is still waiting for."""
     if name := explanation.resource:
         ids = _ids_within(cib, base_name(name))
         text = f"actions of {name} are held back"

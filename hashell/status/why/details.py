@@ -114,7 +114,10 @@ def build_resource_details(
 
 
 def _arrival(shot: Snapshot, name: str) -> list[str]:
-    """Return a line if the resource started on its node right after a fencing, which placement scores do not show."""
+    """Return a note if the resource started on its current node right after a node was fenced, else [].
+
+    Placement scores alone would not show that a failover put it there.
+    """
     places = list(shot.board.places(name))
     if shot.cib is None or len(places) != 1:
         return []
@@ -234,7 +237,10 @@ def build_element_details(shot: Snapshot, id: str) -> DetailReport:
 def build_event_details(
     title: str, lines: list[str], logs: LogReader, words: tuple[str, ...], when: float
 ) -> DetailReport:
-    """Return details that consist of `lines` and the log lines near `when` that contain any of `words`."""
+    """Build the detail view of a cluster event: its description and related log lines.
+
+    Log lines are related if they are near the time `when` and contain any of the search terms in `words`.
+    """
     story = DetailReport(title)
     story.add("What", lines)
     story.add("Log", logs(words, when))

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class ResolvingCase(Case):
-    """A scheduled CIB that can follow chains of causes across resources."""
+    """A scheduler result that can trace the cause of one resource's state through other resources."""
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
         return stopped_causes(self, rsc, depth)
@@ -71,7 +71,7 @@ def explain_resource(
 
 
 def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
-    """Return the answers for one primitive or instance, optionally with respect to one node."""
+    """Explain the state and placement of a primitive or clone instance, optionally for one node only."""
     if node is not None:
         return [
             _on_node(case, rsc, node),
@@ -91,7 +91,7 @@ def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
 
 
 def _early_failover_answers(case: Case, rsc: Resource) -> list[Answer]:
-    """Return an answer if the resource has already failed over from a lost node that is not yet fenced."""
+    """Report where the resource runs if it has failed over from a lost node that is not yet fenced, else []."""
     lost = rsc.id in case.taken_over or any(node.unclean for node in rsc.active_nodes)
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
     if not lost or not up:
@@ -100,7 +100,7 @@ def _early_failover_answers(case: Case, rsc: Resource) -> list[Answer]:
 
 
 def _state(case: Case, rsc: Resource) -> Answer:
-    """Return the main answer: where the resource is and will be, with the causes."""
+    """Explain where the resource runs now, where the scheduler will place it, and why."""
     name = rsc.display_id()
     current = current_node(rsc)
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
@@ -154,7 +154,7 @@ def _stays(rsc: Resource) -> bool:
 
 
 def _describe_blocked_stop(rsc: Resource) -> str:
-    """Return a clause if the resource's required stop is not runnable, otherwise ""."""
+    """Return text to append to an explanation if the resource must stop but cannot, otherwise ""."""
     if any(not stop.optional and not stop.runnable for stop in rsc.actions_by_task.get("stop", ())):
         return ", but cannot be stopped"
     return ""
@@ -230,7 +230,7 @@ def _global_stop(case: Case, rsc: Resource, node: Node) -> list[Cause]:
 
 
 def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
-    """Return answers for each active or assigned instance of a clone, then for each node without one."""
+    """Explain the state of each active or assigned clone instance, then why the other nodes have none."""
     answers: list[Answer] = []
     for leaf in clone.leaves():
         target = leaf.assigned_node.node if leaf.assigned_node is not None else None
@@ -282,7 +282,7 @@ def _instance_state(case: Case, leaf: Resource) -> Answer:
 
 
 def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -> list[Cause]:
-    """Return why the node has no instance, preferring causes that apply to the whole clone."""
+    """Return why a clone has no instance on the node, preferring reasons that apply to the whole clone."""
     found = ban_causes(case, clone, node)
     if found:
         return found
@@ -293,7 +293,7 @@ def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -
 
 
 def explain_unmatched_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
-    """Return an answer for each of the resource's location rules that matches no node, or does not match `node`."""
+    """Report each of the resource's location rules that matches no node or, if one is given, not that node."""
     answers: list[Answer] = []
     each: Resource | None = rsc
     while each is not None:

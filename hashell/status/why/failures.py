@@ -30,7 +30,7 @@ def name_of(rsc: Resource) -> str:
 
 
 def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -> list[Cause]:
-    """Return the cause for a failure's ledger entry, naming the failed operation if it is known."""
+    """Explain how a failure restricts where the resource can run, naming the failed operation if known."""
     where = entry.node or node
     name = name_of(rsc)
     at = f" {where.name}" if where is not None else ""
@@ -69,13 +69,16 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
 
 
 def _find_operation(case: Case, id: str, node: Node | None) -> _Element | None:
-    """Return the failed operation with this id. Other nodes record their own results under the same id."""
+    """Return the failed operation with this id on the given node. Operation ids are unique only per node."""
     failed = (op for op in case.ws.failed if op.get("id") == id and (node is None or op.get("uname") == node.name))
     return next(failed, case.elements.get(id))
 
 
 def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> list[Answer]:
-    """Return an answer for each node where the resource keeps failing and recovering, which scores do not show."""
+    """Report each node on which the resource is running but has failed more than once.
+
+    Placement scores do not show such failures.
+    """
     answers = []
     for active in rsc.active_nodes:
         count, _ = failcount(case.ws, active, rsc)

@@ -43,7 +43,7 @@ def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
 
 
 def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
-    """Describe a fencing event, and return whether a node loss may be related.
+    """Return sentences that describe a fencing event, and whether it may have followed the loss of the node.
 
     A node that was stopped or never joined can be fenced without having been lost.
     """
@@ -80,7 +80,11 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
 
 
 def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Return whether a loss was over by `before`: the node rejoined after being fenced, or well before `decided`."""
+    """Return whether a lost node had rejoined by the time `before`, so that a later fencing is unrelated.
+
+    The rejoin counts if the node had been fenced, or if it came well before the scheduler's fencing decision at the
+    time `decided`.
+    """
     own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
     return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)

@@ -1,4 +1,4 @@
-"""Failures at the head of an explanation: the cause with its evidence, the consequences, then the next command."""
+"""The failure summary that opens a `why` explanation: cause, evidence, consequences and suggested command."""
 
 from __future__ import annotations
 
@@ -63,7 +63,10 @@ def _is_relevant(failure: FailureView, own: Collection[str], cited: Collection[s
 
 
 def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator[Answer]:
-    """Yield one answer for identical failures on several nodes. The last answer for a resource has the consequences."""
+    """Yield an explanation of each failed operation, merging identical failures on different nodes.
+
+    The consequences and the remedy are given once per resource, after its last listed failure.
+    """
     groups: dict[tuple[str, str, str, str], list[FailureView]] = {}
     for failure in failures:
         key = base_name(failure.resource), failure.operation, failure.result, failure.reason

@@ -14,7 +14,10 @@ _SINGLE, _NAMED = 3, 12
 
 
 def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer]:
-    """Merge a large clone's answers: one for all stable instances, and one per reason for missing instances."""
+    """Shorten the explanation of a clone that runs on many nodes by merging similar statements.
+
+    One statement covers all instances that stay in place; nodes without an instance are grouped by reason.
+    """
     here = [answer for answer in answers if answer.question == "here" and answer.node]
     nodes = list(dict.fromkeys(answer.node for answer in here))  # a cloned group has one answer per member
     if len(nodes) <= _SINGLE:
@@ -42,7 +45,10 @@ def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer
 
 
 def _pluralize_cause(cause: Cause, node: str) -> Cause:
-    """Return the cause reworded to apply to several nodes. The replacement is singular, so that verbs still agree."""
+    """Reword a cause to apply to several nodes, by replacing the node's name with "each of them".
+
+    That phrase is singular, so the verbs still agree.
+    """
     return replace(cause, node="", text=re.sub(rf"(?<![\w-]){re.escape(node)}(?![\w-])", "each of them", cause.text))
 
 

@@ -46,7 +46,11 @@ def explain_node(
     now: DateTime | None = None,
     records: Records | None = None,
 ) -> Explanation:
-    """Explain a node's state using the `fencing` history and `records`. `now` is as in `explain_resource`."""
+    """Explain a node's state: its last fencing, and which resources it runs or why it cannot run any.
+
+    `records` supplies logs and saved scheduler inputs. `now` defaults to the CIB's `execution-date`, or else the
+    current time.
+    """
     case = ResolvingCase(cib, now)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)

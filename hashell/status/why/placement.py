@@ -73,7 +73,7 @@ def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
 
 
 def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Return a cause if the best alternative node is excluded only by a finite negative score."""
+    """Explain a resource's placement by the finite negative score of the next best node; empty if none has one."""
     open_to = [n for n in case.ws.nodes if n is not node and is_node_available(n) and -INF < score_on(rsc, n) < 0]
     best = max(open_to, key=lambda other: score_on(rsc, other), default=None)
     if best is None:

@@ -48,7 +48,10 @@ def _merge_cleanups(commands: Iterable[str]) -> list[str]:
 
 
 def _is_failure_ban(cause: Cause) -> bool:
-    """Return whether the cause is a ban after a failure, which needs a remedy even if the resource just moves."""
+    """Return whether the resource is banned from a node because it failed there.
+
+    Such a ban needs a remedy even if the resource can run elsewhere.
+    """
     return cause.kind == "failure-ban"
 
 

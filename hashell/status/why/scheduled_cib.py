@@ -1,4 +1,4 @@
-"""A scheduled CIB with its ledger of reasons, and the lookups that explanations need."""
+"""Runs the scheduler on a CIB while recording the reasons for its decisions, and looks those reasons up."""
 
 from __future__ import annotations
 
@@ -113,7 +113,10 @@ class Case(ABC):
         return each
 
     def entries(self, rsc: Resource, node: Node | None) -> list[Entry]:
-        """Return the ledger entries for the resource and its ancestors on `node`, or on all nodes if that is None."""
+        """Return the placement reasons that the scheduler recorded for a resource and its parents.
+
+        If a node is given, reasons about other nodes are omitted.
+        """
         found: list[Entry] = []
         each: Resource | None = rsc
         while each is not None:
@@ -131,14 +134,14 @@ class Case(ABC):
         return self._losses.get(action.id, [])
 
     def colocation(self, id: str, rsc: Resource, other: Resource) -> Colocation | None:
-        """Return the colocation `id` that involves `other`, or None."""
+        """Return the colocation constraint that has this id and involves the given partner resource, or None."""
         for coloc in self.ws.colocation_constraints:
             if coloc.id == id and (coloc.primary is other or coloc.dependent is other):
                 return coloc
         return None
 
     def keeps_apart(self, entry: Entry, rsc: Resource) -> bool:
-        """Return whether the ledger entry comes from a negative colocation."""
+        """Return whether a placement reason recorded by the scheduler comes from a negative colocation."""
         coloc = self.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
         return coloc is not None and coloc.score < 0
 
@@ -194,5 +197,5 @@ def _self_and_ancestors(rsc: Resource) -> list[Resource]:
 
 
 def is_ban(entry: Entry) -> bool:
-    """Return whether the ledger entry bans its node."""
+    """Return whether a placement reason recorded by the scheduler bans the resource from a node."""
     return entry.value is not None and (entry.value <= -INF or (entry.after is not None and entry.after <= -INF))

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:
-    """Return at most one answer on failover behaviour and how to speed it up; none if quorum is already lost."""
+    """Explain how the resource would fail over if its node were lost, and how to make that faster.
+
+    The list has at most one item, and is empty if quorum is already lost.
+    """
     found = takeovers(cib)
     above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
     takeover = next((found[id] for id in (name, *above) if id in found), None)

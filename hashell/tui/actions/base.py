@@ -42,11 +42,14 @@ class MonitorBase(TypeAhead):
         return self.can_change and not self.restricted
 
     def format_command(self, command: str) -> str:
-        """Format a suggested hashell command: as the equivalent key if changes are allowed, otherwise quoted."""
+        """Format a suggested hashell command as its keyboard shortcut or, in a read-only view, as quoted text."""
         return key_for(command, is_listed=self.tab == "problems") if self.can_change else f"`{command}`"
 
     def _handle_exception(self, error: Exception) -> None:
-        """Ignore a worker's failed widget lookup on a closing screen: Textual removes widgets before workers."""
+        """Handle an uncaught exception, ignoring failed widget lookups by the workers of a closing screen.
+
+        These occur because Textual removes a screen's widgets before it cancels its workers.
+        """
         missed = error.error if isinstance(error, WorkerFailed) and isinstance(error.error, NoMatches) else None
         if missed is None or not any(one.error is missed and not one.node.is_running for one in self.workers):
             super()._handle_exception(error)

@@ -98,9 +98,10 @@ class ClusterActions(MonitorBase):
     async def _run_with_progress(
         self, what: str, work: Callable[[ProgressCallback], Awaitable[bool]], planned: PlannedChange | None = None
     ) -> bool | None:
-        """Run `work` with progress in the header and return its result. On failure, show the error and return None.
+        """Run a cluster change while showing its progress in the header, and return its result.
 
-        If the `planned` change may disconnect the user, automatic rollback is set up first.
+        On failure, show the error and return None. If the change may disconnect the user, automatic rollback is set up
+        first.
         """
         back: PendingRollback | None = None
         state = what
@@ -146,7 +147,7 @@ class ClusterActions(MonitorBase):
             self.push_screen(FromElsewhere(source.settings, change), answered)
 
     async def action_quit(self) -> None:
-        """Exit and print the changes still in progress, which the cluster continues."""
+        """Exit the monitor and list any unfinished changes. The cluster completes them on its own."""
         changes = self.workers.cancel_group(self, "change")
         await asyncio.gather(*(change.wait() for change in changes), return_exceptions=True)
         self.exit(message="\n".join(f"Still in progress: {state}" for state in self._left))
@@ -297,7 +298,11 @@ class ClusterActions(MonitorBase):
             self._ask_resource_action("stop")
 
     def action_promote(self) -> None:
-        """Promote the resource. If another node has the primary, move it instead: target-role cannot name a node."""
+        """Ask for confirmation, then promote the selected resource.
+
+        If it is promoted on a node other than the selected one, move the promoted role instead, because target-role
+        cannot name a node.
+        """
         if (whole := self._resource()) is None:
             return
         node, board = self.selected_node(), self.view.shown.board
@@ -317,7 +322,7 @@ class ClusterActions(MonitorBase):
         self._ask_resource_action("refresh")
 
     def _on_ticket(self, verb: str) -> bool:
-        """Ask to apply `verb` to the selected ticket. Return False if no ticket is selected."""
+        """Ask the user to confirm an operation on the selected ticket. Return False if no ticket is selected."""
         row = self.under_cursor()
         if row is None or row.kind != "ticket":
             return False

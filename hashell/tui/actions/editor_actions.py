@@ -104,7 +104,10 @@ class EditorActions(ViewActions):
         return self._desks.get(view)
 
     def _open(self, begin: str, about: str = "") -> None:
-        """Open the editor on the object `about` (default: the board's selection) and run the action `begin`."""
+        """Open the configuration editor on the given object, by default the one under the cursor.
+
+        `begin` names an editor action to run once it is open.
+        """
         view, source = self.view, self.view.watched.source
         shown, wanted = view.shown.cib, (about,) if about else self._selected_names()
         if self.can_configure and source is not None:
@@ -158,7 +161,11 @@ class EditorActions(ViewActions):
 
 
 def _connection(view: ClusterView, usual: Source) -> Connection:
-    """Return a connection to the view's cluster. During an SSH fallback it uses `usual`, to report its error."""
+    """Return the configuration editor's connection to the monitored cluster.
+
+    While the monitor has fallen back to read-only SSH, it targets the original node (`usual`), so that the user sees
+    that node's error.
+    """
 
     def place() -> Source:
         return view.watched.source or usual

@@ -102,7 +102,7 @@ class NavigationActions(EditorActions):
                 self.ask_and_run(about)
 
     def go_home(self) -> None:
-        """Close all screens above the board."""
+        """Close all dialogs and secondary screens, returning to the monitor's main screen."""
         while len(self.screen_stack) > 1:
             self.screen.dismiss(None)
 

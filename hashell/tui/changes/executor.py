@@ -35,19 +35,22 @@ class ChangeExecutor(Protocol):
     """The interface through which the monitor changes a cluster. Methods raise HashellError if a change is refused."""
 
     async def carry_out(self, action: Action, tell: ProgressCallback) -> bool:
-        """Run an action to completion and return whether it can be undone. `tell` receives progress messages."""
+        """Apply an action to the cluster, reporting progress until it ends. Return whether it can be undone."""
 
     def last(self, cib: Element) -> Change | None:
         """Return this user's latest change, from the monitor or the shell, that still has an effect in `cib`."""
 
     def undone(self, cib: Element) -> list[float]:
-        """Return the original times, in epoch seconds, of the changes that this user has rolled back."""
+        """Return the timestamps (epoch seconds) of the configuration changes that this user later rolled back."""
 
     async def take_back(self, change: Change, tell: ProgressCallback) -> None:
         """Roll back a change, preserving later changes by others."""
 
     async def run(self, command: str, tell: ProgressCallback | None) -> str:
-        """Run a hashell command and return its output. Unless `tell` is None, wait for the cluster to settle."""
+        """Run a hashell command and return its output.
+
+        If a progress callback is given, also wait for the cluster to become idle.
+        """
 
 
 def _ignore_progress(_doing: str) -> None:
@@ -80,7 +83,10 @@ class ClusterChangeExecutor:
             await cluster.close()
 
     async def _follow(self, cluster: Cluster, action: Action, tell: ProgressCallback) -> None:
-        """Wait for an action to complete. If it fenced the connected node, wait through another node."""
+        """Wait for the cluster to complete an action.
+
+        If the action fences the node that the monitor is connected to, connect to another node to watch it.
+        """
         await clear_overriding_attribute(cluster, action)
         source = self._source
         if not (isinstance(source, LiveSource) and action.verb == "fence" and action.subject == source.settings.name):

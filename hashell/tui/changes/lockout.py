@@ -31,7 +31,7 @@ CibPrediction = Callable[[Element], Element | None]
 
 @dataclass(frozen=True)
 class Lockout:
-    """A change that would disconnect the user, as described in `words`. A rollback goes from `after` to `before`."""
+    """A change that would cut the user's connection: its warning text, and the CIBs needed to roll it back."""
 
     words: str
     before: Element
@@ -39,7 +39,11 @@ class Lockout:
 
     @classmethod
     def of(cls, words: str, before: Element, after: Element, address: str) -> Lockout:
-        """Describe a disconnecting change. If an earlier edit replaced the user's address, roll that back instead."""
+        """Create the warning and rollback data for a change that would cut the user's connection.
+
+        If the cause is an earlier edit that replaced the IP address the user is connected to, the rollback restores
+        that address instead.
+        """
         way, earlier = _parse_address(address), deepcopy(after)
         old, new = CibQuery(before), CibQuery(earlier)
         changed = {
@@ -60,13 +64,19 @@ def ssh_server_address() -> str:
 
 
 def fenced_local_node(forecast: Forecast, source: LiveSource) -> str:
-    """Return the user's node if it would be fenced, else ''. Such a node cannot run an automatic rollback."""
+    """Return the local node's name if the previewed change would fence it, else ''.
+
+    A fenced node cannot run an automatic rollback.
+    """
     here = source.settings.name or local_hostname()
     return here if here in forecast.plan.fencing else ""
 
 
 def describe_lockout(forecast: Forecast, before: Element, source: LiveSource, address: str) -> str:
-    """Describe how the forecast would interrupt the user's connection, even briefly, or return ''."""
+    """Describe how a change's predicted actions would interrupt the user's connection, or return ''.
+
+    Even a brief interruption counts.
+    """
     kept = connection_resources(before, source, address)
     return next((words for name, words in kept.items() if name in forecast.disturbed), "")
 
@@ -113,9 +123,10 @@ async def predict_lockout(leaves: CibPrediction, cib: Element | None, source: So
 
 
 def _changed_address_parameter(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
-    """Return the address parameter that was changed after the resource started with address `way`, or "".
+    """Return the parameter that held the given IP address when the resource started but was edited since.
 
-    The CIB holds only a digest of the start parameters, so the old value is verified by recomputing the digest.
+    Return "" if there is none. The CIB holds only a digest of the start parameters, so the old value is verified by
+    recomputing the digest.
     """
     history = (
         f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(primitive.get('id', ''))}]/lrm_rsc_op"

@@ -47,9 +47,10 @@ Silent = Collection[int]  # ids of lost nodes whose traffic is known to be block
 
 @dataclass(frozen=True)
 class PlannedChange:
-    """A change awaiting confirmation. `tells` describes its effects, and `leaves` computes the resulting CIB.
+    """A cluster change that awaits the user's confirmation, with functions to preview it.
 
-    `returns` is true if it only edits the configuration, so that it can be rolled back automatically.
+    `tells` describes its effects, and `leaves` computes the resulting CIB. `returns` is true if it only edits the
+    configuration, so that it can be rolled back automatically.
     """
 
     tells: Callable[[_Element, Silent], list[str]]
@@ -58,20 +59,23 @@ class PlannedChange:
 
 
 def planned_action(action: Action, ring: RingView | None = None) -> PlannedChange:
-    """Return the planned change for a key action. A move has no rollback, because its constraint is temporary."""
+    """Prepare the preview of a cluster action that the user requested with a key.
+
+    A resource move gets no automatic rollback, because its constraint is temporary.
+    """
     returns = cib_edit_for(action) is not None and action.verb != "move"
     return PlannedChange(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
 
 
 def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
-    """Return the planned change for a hashell command. `ring` supplies the quorum votes."""
+    """Prepare the preview of a hashell command's effects on the cluster. `ring` supplies the quorum votes."""
     returns = meant.edits or meant.name == "resource ban"
     tells = partial(forecast_command, command, meant, ring=ring)
     return PlannedChange(tells, partial(after_command, command, meant, ring=ring), returns)
 
 
 def planned_undo(change: Change) -> PlannedChange:
-    """Return the planned change for rolling back `change`."""
+    """Prepare the preview of rolling back a configuration change."""
     return PlannedChange(partial(forecast_undo, change), lambda cib: _edit_copy(cib, rollback_edit(change)), True)
 
 
@@ -93,7 +97,7 @@ def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView 
 
 
 def _qualify_cleanup_effects(said: list[str]) -> list[str]:
-    """Qualify the predicted effects of a cleanup: they hold only if the cause of the failure is gone."""
+    """Add a caveat to the predicted effects of a resource cleanup: the cause of the failure must be fixed."""
     return [f"if the cause is gone: {'; '.join(said)}"] if said else []
 
 
@@ -217,7 +221,10 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
 
 
 def _unfenceable_warnings(cib: _Element, names: Sequence[str]) -> list[str]:
-    """Return warnings for nodes that become unfenceable. Simulated standby misses this: standby nodes still fence."""
+    """Return a warning for each node that can no longer be fenced once the given nodes are off.
+
+    The preview models those nodes as in standby, which misses this because standby nodes can still fence.
+    """
     return [
         warning.message for warning in fencing_warnings_for_stop(cib, [name for name in names if name in _members(cib)])
     ]

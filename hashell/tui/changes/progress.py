@@ -55,7 +55,10 @@ async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallba
 
 
 def _predict_placement(cib: _Element) -> dict[str, dict[str, bool]]:
-    """Return the predicted placement, as in `Board.places`, of each resource about to stop, move or start."""
+    """Predict the nodes of each resource that is about to stop, move or start.
+
+    The result is {resource: {node: whether it is promoted there}}.
+    """
     try:
         before, after = build_board(cib), build_board(cib_after_transition(cib))
     except HashellError:
@@ -65,7 +68,10 @@ def _predict_placement(cib: _Element) -> dict[str, dict[str, bool]]:
 
 
 def is_done(action: Action, board: Board) -> bool:
-    """Return whether the board shows the action's result. False for actions that must wait for an idle cluster."""
+    """Return whether the cluster status shows that a requested action has taken effect.
+
+    Always False for actions whose completion can be detected only by the cluster becoming idle.
+    """
     places = board.places(action.subject)
     match action.verb:
         case "stop":

@@ -46,7 +46,10 @@ _PROMPTS: Mapping[str, tuple[str, str]] = {
 
 
 def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
-    """Return an action's prompt and a one-line note on its effect. `called` maps actions to keys or typed commands."""
+    """Return the confirmation question for a cluster action, and a one-line note on its effect.
+
+    `called` gives the key or command by which the text refers to other actions.
+    """
     known = _PROMPTS.get(f"{action.verb} {action.argument}") or _PROMPTS[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}
     question, effect = (text.format(**words) for text in known)
@@ -54,7 +57,10 @@ def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, s
 
 
 def command_warning(meant: CommandTraits) -> str:
-    """Return the warning for a typed command, which must be no weaker than that of the equivalent key."""
+    """Return the warning to show before a typed hashell command runs.
+
+    It must be at least as strong as the warning for the equivalent keyboard shortcut.
+    """
     match meant.name, meant.arguments:
         case "site ticket", (verb, ticket) if f"ticket {verb}" in _PROMPTS:
             return prompt_for(Action("ticket", ticket, verb))[1]
@@ -67,7 +73,7 @@ def change_label(change: Change) -> str:
 
 
 def describe_rollback(change: Change, person: str) -> Iterator[str]:
-    """Yield the facts to show before a rollback, including a warning if `person` did not make the change."""
+    """Yield the lines of a rollback's confirmation prompt, with a warning if another user made the change."""
     if stranger := change.other_author(person):
         yield f"This change was made by {stranger}, not by you."
     what = "" if change.words() == change_label(change) else f": {change.words()}"

@@ -1,1 +1,1 @@
-"""The configuration editor (studio): edits a draft through forms, sentences and text, then reviews and commits it."""
+"""The interactive configuration editor: edits a draft of the configuration, then reviews and commits it."""

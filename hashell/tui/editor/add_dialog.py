@@ -21,11 +21,11 @@ class InstalledAgents(Protocol):
         """Return the agents' full names. May block while the nodes are queried."""
 
     def are_all(self) -> bool:
-        """Return whether the names come from a running cluster, and are therefore complete."""
+        """Return whether the list of installed agents is complete, which requires a running cluster."""
 
 
 def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
-    """Return a draft's agent directory, the local agent names, and whether only installed agents can be used."""
+    """Return (agent catalogue, names of this host's agents, whether the catalogue is complete) for a draft."""
     return draft.agents, draft.agents.names_here(), draft.agents.are_all()
 
 

@@ -132,7 +132,7 @@ class StudioBase(Screen[None]):
     # -- the draft ----------------------------------------------------------------------------------------------
 
     async def change(self, work: Callable[[Draft], object]) -> bool:
-        """Apply `work` to the draft. On failure, show the error and return False."""
+        """Apply an edit function to the draft configuration. On failure, show the error and return False."""
         try:
             await self.desk.do(work)
         except HashellError as error:
@@ -353,7 +353,7 @@ class StudioBase(Screen[None]):
         return info.short if info is not None else ""
 
     def explain(self, text: str) -> None:
-        """Show a help or error line above the key hints, and refresh those."""
+        """Show a help or error message at the bottom of the editor, and refresh the key hints below it."""
         style = self.styles_by_word.get("bad" if text.startswith("✗") else "dim", Style())
         self.write("about", Text(text, style, no_wrap=True, overflow="ellipsis"))
         self.write("keys", self._keys())

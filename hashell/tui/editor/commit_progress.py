@@ -40,7 +40,10 @@ async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str]
 
 
 def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:
-    """Return the problems in `after` that are not in `before`. With `stands`, mention that the change can be undone."""
+    """Compare the CIBs before and after a commit, and return a message for each new cluster problem.
+
+    If the commit is still in effect (`stands`), the key hint mentions that it can be undone.
+    """
     known = {problem.what for problem in problems_of(build_board(before))}
     new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
     keys = _KEYS.format(_UNDO * stands)

@@ -48,7 +48,7 @@ class RuleActions(StudioBase):
         raise NotImplementedError
 
     def title_of(self, entry: Entry) -> str:
-        """Return an object's label in the tree, using the sentence form for constraints."""
+        """Return an object's label in the configuration tree. Constraints are described in plain English."""
         return self._sentence(entry) or super().title_of(entry)
 
     def _sentence(self, entry: Entry) -> str:
@@ -59,11 +59,14 @@ class RuleActions(StudioBase):
         return self._said[1].get(entry.id, "") if entry.section == RULES else ""
 
     def _about(self, entry: Entry | None) -> str:
-        """Return the help line for an object. For a constraint it is the full sentence, which the tree may truncate."""
+        """Return the help line for a configuration object.
+
+        For a constraint, this is its full plain-English description, which the tree may truncate.
+        """
         return (self._sentence(entry) if entry is not None else "") or super()._about(entry)
 
     async def open_rule(self, name: str) -> bool:
-        """Open a constraint in the sentence editor. Return False if a sentence cannot express all of it."""
+        """Open a constraint for editing as a fill-in-the-blanks sentence. Return False if it is too complex."""
         rule = await self.desk.do(lambda draft: rule_of(_copy(draft), name))
         if rule is None:
             return False
@@ -104,7 +107,7 @@ class RuleActions(StudioBase):
             await self.add("group")
 
     def _choose_group_partner(self, name: str, others: Sequence[etree._Element]) -> None:
-        """Ask which resource or group `name` should join, then open the group's form."""
+        """Ask the user which resource or group to group this resource with, then open the group's form."""
         groups = {
             object_id(one): Members(self.desk.picture.config.find).read(one) for one in others if one.tag == "group"
         }
@@ -128,7 +131,7 @@ class RuleActions(StudioBase):
         )
 
     async def _join(self, name: str, group: str) -> None:
-        """Open a group's form with `name` appended. Adding it last avoids restarting the other members."""
+        """Open a group's form with the resource added as its last member, so that no other member restarts."""
         try:
             form = await build_form(self.desk, lambda config, agents: form_of(config, agents, group))
         except HashellError as error:

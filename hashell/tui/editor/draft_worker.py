@@ -77,7 +77,10 @@ class DraftWorker:
         self._closed = False
 
     async def do(self, work: Callable[[Draft], T]) -> T:
-        """Run `work` on the draft after all earlier operations, and return its result. Raises HashellError."""
+        """Queue a function to run on the draft configuration in the worker thread, and return its result.
+
+        Raises HashellError.
+        """
         if self._closed:
             raise asyncio.CancelledError  # the monitor is exiting, so the result is not needed
         before = self.picture
@@ -97,7 +100,10 @@ class DraftWorker:
         await self.settle({})
 
     async def settle(self, settled: Mapping[str, bool]) -> None:
-        """Merge the latest CIB and record remaining conflicts. `settled` maps ids to whether the draft wins."""
+        """Merge the cluster's latest CIB into the draft, applying the user's conflict resolutions.
+
+        `settled` maps object ids to whether the draft's version wins. Unresolved conflicts are recorded.
+        """
         cib = self._current
         assert cib is not None
 

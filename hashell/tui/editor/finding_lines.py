@@ -14,7 +14,10 @@ Lines = list[tuple[str, str]]
 
 
 def finding_lines(findings: Sequence[Finding], width: int) -> Lines:
-    """Fit the findings into the available lines, dropping remedies first. The review screen lists them in full."""
+    """Format a draft's validation errors and warnings to fit in a few lines.
+
+    Suggested remedies are dropped first. The review screen lists everything in full.
+    """
     for with_remedy in (True, False):
         whole = [line for each in findings for line in _wrap_finding(each, max(width, 20), with_remedy)]
         if len(whole) <= _MAX_LINES:

@@ -37,7 +37,10 @@ class SimulationProcess:
     async def ask(
         self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None
     ) -> Any:
-        """Send a `plan` or `losses` request and return the reply, or None if the process fails."""
+        """Ask the simulation process for predicted actions (`plan`) or the effects of node failures (`losses`).
+
+        Return its reply, or None if the process fails.
+        """
         text = await asyncio.to_thread(etree.tostring, cib)
         votes = etree.Element("votes")
         add_ring(votes, ring)
@@ -57,7 +60,10 @@ class SimulationProcess:
     async def forecast(
         self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None
     ) -> Forecast:
-        """Return the forecast for `cib`, separating out the actions that the unchanged CIB `before` causes too."""
+        """Predict the cluster actions that an edited CIB would cause.
+
+        If the unedited CIB (`before`) is given, actions that would happen anyway are listed separately.
+        """
         found = await self._plan(cib, silent)
         if before is None or not found.steps or found.imagined:
             return found
@@ -93,7 +99,10 @@ class Forecaster:
         self._known: tuple[etree._Element, Forecast] | None = None
 
     def ask(self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None) -> None:
-        """Request a forecast of `cib` relative to `before`. Neither may be modified afterwards."""
+        """Request a background preview of the effects of changing the CIB from `before` to `cib`.
+
+        The caller must not modify either CIB afterwards.
+        """
         if self._cib is not cib:
             self._cib, self._silent, self._before = cib, tuple(silent), before
             self._asked.set()

@@ -55,7 +55,7 @@ class FieldInput(Input):
 
     @property
     def offers(self) -> bool:
-        """Whether Space lists the choices now."""
+        """Whether pressing Space opens this field's list of choices instead of typing a space."""
         listed = self.field.kind in ("choice", "boolean", "flag", "node", "resource", *_SEVERAL)
         return bool(self.field.choices) and (listed or not self.value)
 
@@ -111,7 +111,7 @@ class FieldRow(Horizontal):
             yield Static("▾", classes="choose", markup=False)
 
     def tell(self, fault: str, wide: int) -> None:
-        """Draw the label in `wide` cells, marked ✗ if the value is invalid or * if the field is required."""
+        """Draw the field's label at the given width, marked ✗ if its value is invalid or * if it is required."""
         value = self.query_one(FieldInput).value
         mark = "✗" if fault and value else "*" if self.field.required else " "
         name = label(self.field)
@@ -247,7 +247,10 @@ class FormView(Editor):
         self._validate(say=not self.form.subject or self.is_typed)  # merely opening an object is not a change
 
     def focus_first(self) -> None:
-        """Focus the first field, even if a later one is missing; Enter moves to that."""
+        """Focus the form's first field, even if a later required field is still empty.
+
+        Pressing Enter moves to the empty field.
+        """
         first = next(iter(self.query(FieldInput)), None)
         if first is not None:
             first.focus()
@@ -261,7 +264,10 @@ class FormView(Editor):
             self._explain()
 
     def _validate(self, *, say: bool = True) -> None:
-        """Validate the fields and mark errors. With `say`, also post the resulting statement."""
+        """Validate the form's fields and mark the invalid ones.
+
+        Unless `say` is false, also post a `Changed` message with the resulting crm statement or the errors.
+        """
         values = self._judged = self.values
         self.faults = find_field_errors(self.form, values)
         rows = self.query(FieldRow)

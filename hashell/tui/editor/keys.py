@@ -1,6 +1,6 @@
-"""The editor's command table, from which its key bindings, footer, help and find box entries are generated.
+"""The configuration editor's commands, from which key bindings, footer, help and search entries are built.
 
-None of these keys changes the cluster if it is pressed on the board.
+None of these keys changes the cluster if it is pressed by mistake on the monitor's main screen.
 """
 
 from __future__ import annotations
@@ -59,6 +59,9 @@ _KEY_HINTS = {
 
 
 def with_editor_keys(text: str, *, reviewed: bool = False) -> str:
-    """Replace the commands suggested in `text` with editor keys or, with `reviewed`, those of the review screen."""
+    """Replace the shell commands suggested in a message with the configuration editor's equivalent keys.
+
+    With `reviewed`, the review screen's key for a forced commit is used too.
+    """
     ways = {**_KEY_HINTS, "configure commit force": "y"} if reviewed else _KEY_HINTS
     return translate_commands(text, lambda command: find_key_hint(command, ways) or f"`{command}`")

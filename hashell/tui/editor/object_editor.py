@@ -49,7 +49,7 @@ class Editor(Vertical):
         return key not in _GLOBAL_KEYS
 
     def whole(self) -> str | None:
-        """Return the complete statement, or show the first error and return None."""
+        """Return the user's input as a complete crm statement, or show the first error and return None."""
         raise NotImplementedError
 
     @property
@@ -58,7 +58,7 @@ class Editor(Vertical):
         raise NotImplementedError
 
     def again(self) -> Editor:
-        """Return a new editor with the same input."""
+        """Return a new editor widget that is prefilled with the user's input from this one."""
         raise NotImplementedError
 
     def action_done(self) -> None:

@@ -288,7 +288,7 @@ class Review(ConfirmationMixin, Screen[None]):
                 self._back.is_done = True
 
     def _place(self) -> Source | None:
-        """Return the source currently in use, which may be a fallback node."""
+        """Return the cluster endpoint that the monitor currently uses: the original node or a fallback node."""
         return self._view.watched.source or self._usual
 
     def _is_read_only_fallback(self) -> bool:
@@ -296,7 +296,10 @@ class Review(ConfirmationMixin, Screen[None]):
         return self._view.watched.source is None
 
     async def _run_with_failover(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Run `work`, retrying through the monitor's next node if the current one is lost. Raises HashellError."""
+        """Run a cluster request, retrying through another node if the connected one becomes unreachable.
+
+        Raises HashellError.
+        """
         until = time.monotonic() + _FAILOVER_TIMEOUT
         while True:
             asked = self._place()
@@ -310,9 +313,10 @@ class Review(ConfirmationMixin, Screen[None]):
             await asyncio.sleep(_POLL_SECONDS)
 
     async def _answered(self, work: Callable[[], Awaitable[T]], asked: Source | None, until: float) -> T:
-        """Return the result of `work`. Interrupt it if the monitor switches nodes or is still disconnected at `until`.
+        """Await a cluster request, aborting it with HashellError if the monitor switches to another node.
 
-        The old node may still process the request. That is harmless, because a repeated commit is applied only once.
+        It is also aborted if the monitor is still disconnected at the deadline `until`. The old node may still process
+        the request, which is harmless: a repeated commit is applied only once.
         """
         task = asyncio.ensure_future(work())
         while not (await asyncio.wait({task}, timeout=_POLL_SECONDS))[0]:

@@ -123,7 +123,10 @@ def _review_sections(
 
 
 def _clones_promoted_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
-    """Yield new clones whose promotion a constraint requires. It cannot be predicted until their agent has run."""
+    """Yield the ids of newly added promotable clones whose promoted role a constraint depends on.
+
+    The preview cannot predict their promotion, because their agent has not run yet.
+    """
     known = {each.get("id") for each in before.iterfind("configuration/resources//primitive")}
     needed = {
         rule.get(end)

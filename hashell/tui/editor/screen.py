@@ -134,7 +134,7 @@ class Studio(RuleActions):
         self.outline.focus()
 
     async def action_edit(self) -> None:
-        """Edit the selected object as a sentence or form, or as text if it has neither."""
+        """Edit the selected object in the constraint editor or a form or, if neither supports it, as crm text."""
         entry = self.outline.entry
         if entry is None or entry.mark == "-":
             await self.action_text()
@@ -283,7 +283,10 @@ class Studio(RuleActions):
         self._select_neighbour(entries, here)
 
     def _select_neighbour(self, entries: Sequence[Entry], here: Entry | None) -> None:
-        """Select the nearest remaining neighbour if `here` has left the tree. `entries` is the previous tree."""
+        """Move the cursor to the nearest remaining object if the selected one was removed from the tree.
+
+        `entries` and `here` are the tree's contents and selection before the change.
+        """
         left = {entry.id for entry in self.desk.picture.entries}
         if here is not None and here.id not in left:
             near = [entry for entry in entries if entry.section == here.section]
@@ -396,7 +399,7 @@ class Studio(RuleActions):
         self.outline.action_fold()
 
     def on_key(self, event: events.Key) -> None:
-        """Suggest the other case of a letter when only that one is bound."""
+        """Show a hint with the correct shortcut if the user pressed its letter in the wrong case."""
         if self.editor is None and (meant := MISTYPED.get(event.key)) is not None:
             self.notify(f"{event.key} does nothing here: {meant.key} is {meant.title}", severity="warning")
 

@@ -28,7 +28,7 @@ _ONE_NODE = "A rule names one node: accept this one, then press R for the next."
 
 
 class Slots(Static, can_focus=True):
-    """The widget that shows the sentence, highlights the current slot and receives its key presses."""
+    """The widget that shows a constraint as a fill-in-the-blanks sentence and handles keys for its fields."""
 
     BINDINGS = [
         Binding("tab,right", "step(1)", show=False),
@@ -41,7 +41,7 @@ class Slots(Static, can_focus=True):
     ]
 
     class Stepped(Message):
-        """Posted to move to another slot: by `step`, or to the clicked slot `to`."""
+        """Posted to move to another field of the constraint: by an offset (`step`), or to a clicked field (`to`)."""
 
         def __init__(self, step: int, to: int = -1) -> None:
             super().__init__()
@@ -62,10 +62,10 @@ class Slots(Static, can_focus=True):
             self.letter = letter
 
     class Emptied(Message):
-        """Posted to clear the current slot's input."""
+        """Posted to clear the input of the constraint editor's current field."""
 
     class Took(Message):
-        """Posted to accept the selected or typed value for the current slot."""
+        """Posted to accept the selected or typed value for the constraint editor's current field."""
 
     def action_step(self, step: int) -> None:
         self.post_message(self.Stepped(step))
@@ -95,7 +95,10 @@ class Slots(Static, can_focus=True):
 
 
 class RuleView(Editor):
-    """An editor for one constraint sentence. Typing filters the choices, or enters free text if the slot allows it."""
+    """An editor that presents a constraint as a fill-in-the-blanks sentence.
+
+    Typing filters the current field's choices, or enters free text if the field allows it.
+    """
 
     DEFAULT_CSS = """
     RuleView > Slots { height: auto; padding: 1 0; }
@@ -140,7 +143,7 @@ class RuleView(Editor):
 
     @property
     def slots(self) -> list[str]:
-        """The slot names in sentence order, followed by the id and the accept button."""
+        """The names of the constraint's input fields in display order, followed by the id and the accept button."""
         return [*(piece.slot for piece in self.sentence.pieces if piece.slot), NAME, TAKE]
 
     @property
@@ -162,14 +165,14 @@ class RuleView(Editor):
         self._draw()
 
     def _marks(self) -> list[str]:
-        """Return the current slot's resources if it holds more than one, else []."""
+        """Return the resources entered in the constraint's current field if there are several, else []."""
         words = self.sentence.values.get(self.slot, "").split()
         several = self._takes_several and len(words) > 1
         return [word for word in words if word not in "{}"] if several else []
 
     @property
     def _is_changed(self) -> bool:
-        """Whether there is pending input that has not been stored in the slot."""
+        """Whether the user has entered a value that is not yet stored in the constraint's current field."""
         return self.typed is not None or self.marked != self._marks()
 
     def _update_choices(self) -> None:
@@ -200,7 +203,10 @@ class RuleView(Editor):
         return 0 if self._offered and listed else None
 
     def _render_choice(self, choice: Choice, field: Field | None) -> Text:
-        """Render a choice: a name before its description, but a keyword after its meaning."""
+        """Render one entry in the list of values for a constraint field.
+
+        Object names are followed by their description; keywords are preceded by their plain-English meaning.
+        """
         if field is not None and field.kind == "choice" and choice.about:
             is_said = choice.value in choice.about.replace(":", " ").split()
             return Text.assemble(choice.about, ("" if is_said else f"  {choice.value}", "dim"))
@@ -211,7 +217,10 @@ class RuleView(Editor):
     # -- input ------------------------------------------------------------------------------------------------------
 
     def on_slots_stepped(self, event: Slots.Stepped) -> None:
-        """Store pending input and move to another slot. Invalid input blocks the move once, to show the error."""
+        """Store the user's input and move to another field of the constraint.
+
+        If the input is invalid, the first attempt to move shows the error instead.
+        """
         is_known = self._is_refused
         if self._is_changed and not self._take() and not is_known:
             return
@@ -269,7 +278,7 @@ class RuleView(Editor):
             self._move_to_slot(next(iter(after or empty), self._next()))
 
     def _next(self) -> int:
-        """Return the index of the next slot, skipping the optional clauses to reach the accept button."""
+        """Return the index of the constraint's next input field, skipping optional ones up to the accept button."""
         last = len(self.slots) - 1
         after = min(self._place + 1, last)
         return last if MORE in (self.slot, self.slots[after]) else after
@@ -281,13 +290,16 @@ class RuleView(Editor):
         self.focus_first()
 
     def _needs_input(self, slot: str) -> bool:
-        """Return whether a slot still needs input: it is missing or invalid, or is a new constraint's unchosen type."""
+        """Return whether a field of the constraint is missing or invalid.
+
+        The type of a new constraint counts as missing until the user has chosen it.
+        """
         if slot == "relation" and not self._is_decided:
             return True
         return slot in self.sentence.values and slot in self.sentence.faults()
 
     def _take(self) -> bool:
-        """Store the pending value in the slot. If it is invalid, show the reason and return False."""
+        """Store the entered value in the constraint's current field. If invalid, show why and return False."""
         field, chosen = self.field, self._highlighted
         if field is None:
             return True
@@ -312,7 +324,7 @@ class RuleView(Editor):
     # -- output -----------------------------------------------------------------------------------------------------
 
     def _post_statement(self) -> None:
-        """Post the sentence's current statement and errors to the screen."""
+        """Send the edited constraint's crm statement and validation errors to the editor screen."""
         faults = tuple(self.sentence.faults().values())
         try:
             statement = None if faults else self.sentence.statement()
@@ -330,7 +342,7 @@ class RuleView(Editor):
         self.post_message(self.Explained(field.about if field is not None else "Enter puts the rule into the draft"))
 
     def _text(self) -> Text:
-        """Render the sentence, followed by its id and the accept button."""
+        """Render the edited constraint as an English sentence, followed by its id and the accept button."""
         styles = palette(self.app.current_theme)
         text, number = Text(), 0
         for piece in self.sentence.pieces:

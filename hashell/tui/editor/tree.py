@@ -77,7 +77,7 @@ class ConfigurationTree(Grid):
         return rows
 
     def _cut(self, text: str, behind: int) -> str:
-        """Truncate a label to the tree's width, reserving `behind` cells for a suffix."""
+        """Truncate a label to the tree's width, leaving the given number of columns for a suffix."""
         room = self.scrollable_content_region.width - behind - 1
         return text if not self.size.width or cell_len(text) <= room else f"{set_cell_size(text, room - 1)}…"
 

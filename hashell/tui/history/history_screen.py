@@ -108,7 +108,7 @@ class PastView(Screen[None]):
         self.run_worker(self._historian.run(kind, what, self._start), group="read", exclusive=True)
 
     def _follow(self) -> None:
-        """Redraw after each new snapshot, and once a minute to update the ages."""
+        """Redraw the history after each cluster update, and once a minute to keep relative times current."""
         mark = self._view.live.when, self._view.trouble, self._historian.whole, int(time.time() // 60)
         if mark != self._drawn:
             self._drawn = mark
@@ -264,7 +264,7 @@ class PastView(Screen[None]):
         )
 
     def action_back(self) -> None:
-        """Clear the mark; if there is none, clear the filter; if there is neither, close the screen."""
+        """Go back one step: unmark the event chosen for comparison, else clear the filter, else close the screen."""
         if self._marked is None and not self._choice:
             self.dismiss()
         elif self._marked is not None:

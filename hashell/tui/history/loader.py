@@ -35,7 +35,7 @@ def history_location(watched: MonitorTarget, members: Sequence[str]) -> tuple[st
 
 
 class HistoryLoader:
-    """A client of the history process that collects its events. `on_told` is called when more arrive."""
+    """Collects cluster history events from the child process that loads them, and calls back as they arrive."""
 
     def __init__(self, on_told: Callable[[], None]) -> None:
         self._on_told = on_told

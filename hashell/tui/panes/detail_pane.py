@@ -55,11 +55,14 @@ class DetailRequest:
 
     @property
     def whole(self) -> bool:
-        """Whether the pane repeats the row's text, which may be wider than the screen."""
+        """Whether the detail pane shows the selected row's full text, which the table may have cut off."""
         return self.tab != "board"
 
     def is_like(self, other: DetailRequest | None) -> bool:
-        """Return whether `other` would produce the same details. Successful monitor results make no difference."""
+        """Return whether another request would show the same text in the detail pane.
+
+        New results of successful monitor operations do not count as a difference.
+        """
         return other is not None and self._depends_on() == other._depends_on()
 
     def _depends_on(self) -> tuple[object, ...]:
@@ -79,7 +82,7 @@ class DetailRequest:
 
     @property
     def is_of_all(self) -> bool:
-        """Whether the selection covers all nodes, so that there are no details to compute."""
+        """Whether the cursor is on the row of node states but on no particular node, so there are no details."""
         return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
 
     def answer(self) -> list[str]:
@@ -115,7 +118,10 @@ class DetailRequest:
 
 
 def _scheduler_fingerprint(shot: Snapshot) -> tuple[object, ...]:
-    """Return a fingerprint of scheduler inputs missing from the board: CIB version and transient node attributes."""
+    """Return the configuration version and transient node attributes, to detect outdated explanations.
+
+    Both affect scheduling, but can change without any change in the status table.
+    """
     if shot.cib is None:
         return ()
     pairs = shot.cib.iterfind("status/node_state/transient_attributes/instance_attributes/nvpair")
@@ -147,7 +153,10 @@ class Lines(Widget):
 
 
 def truncate_lines(shown: list[Text], room: int) -> list[Text]:
-    """Truncate `shown` to `room` lines, without leaving a heading at the end."""
+    """Truncate text to a maximum number of lines, ending with a count of the omitted ones.
+
+    A heading whose content is cut off is dropped too.
+    """
     if len(shown) <= room:
         return shown
     kept = shown[: max(room - 1, 0)]
@@ -184,7 +193,10 @@ class Beside(Horizontal):
         self.query_one("#beside-events").display = self.app.size.width >= _WIDE
 
     def ask(self, question: DetailRequest | None, events: Sequence[Event]) -> None:
-        """Show the events immediately and the details once computed. `question` is None for an empty table."""
+        """Update the detail pane for the selected row: recent events at once, and details when they are computed.
+
+        The request is None if the table is empty.
+        """
         if not self.display:
             return
         if question is None:
@@ -227,7 +239,10 @@ class Beside(Horizontal):
 
 
 def event_lines(subject: str, names: Collection[str], events: Sequence[Event]) -> list[str]:
-    """Format the events of `subject` (if any) and its children, then all other events, each newest first."""
+    """Format the events of the selected resource or node, followed by all other events, each newest first.
+
+    A resource's events include those of its members.
+    """
     about = [event for event in events if subject and event.subject.partition(":")[0] in names]
     others = [event for event in events if event not in about]
     told = [(f"Events for {subject}", about)] if about else []

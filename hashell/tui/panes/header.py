@@ -73,9 +73,9 @@ def draft_label(view: ClusterView) -> str:
 def heading_text(
     view: ClusterView, pieces: Sequence[HeaderItem], width: int, styles: Mapping[str, Style], *, draft: bool = True
 ) -> Text:
-    """Render the header of a secondary screen: its own `pieces`, urgent cluster warnings and the draft label.
+    """Render a secondary screen's header: its own items, urgent cluster warnings and any uncommitted draft.
 
-    The warnings are inserted before the first piece of rank 0.
+    The warnings are inserted before the first item that is never dropped for lack of space (rank 0).
     """
     cib = view.live.cib
     urgent = cluster_warnings(view.live.board) if cib is not None else []

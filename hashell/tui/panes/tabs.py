@@ -1,4 +1,4 @@
-"""The columns, rows and empty-table text of each tab other than the board."""
+"""The columns, rows and empty-table text of each monitor tab other than the main status table."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
 
 
 def rows_of(tab: str, view: ClusterView, now: float, called: Callable[[str], str]) -> list[Row]:
-    """Return the rows of a tab. `called` formats suggested commands."""
+    """Return the table rows of a monitor tab. The `called` callback formats suggested commands."""
     shot = view.shown
     match tab:
         case "problems":

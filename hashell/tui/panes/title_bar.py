@@ -1,4 +1,4 @@
-"""The title bar of screens that cover the board, which keeps urgent cluster warnings visible."""
+"""The title bar of the monitor's secondary screens, which keeps urgent cluster warnings visible."""
 
 from __future__ import annotations
 

@@ -136,7 +136,10 @@ class PlainMonitor:
     # -- input --------------------------------------------------------------------------------------------------
 
     async def _read_line(self) -> str | None:
-        """Return the next input line, first handling any `keep` that confirms pending changes."""
+        """Return the user's next input line, or None at the end of input.
+
+        While changes await automatic rollback, the line `keep` confirms them and is not returned.
+        """
         while (line := await self.lines.get()) is not None and self._backs and line.strip() == "keep":
             for back in list(self._backs):
                 is_kept = await back.keep()
@@ -277,7 +280,10 @@ class PlainMonitor:
             self._follow(command, partial(operator.run, command), planned)
 
     async def _confirm(self, question: str, effect: str, planned: PlannedChange, name: str) -> bool:
-        """Preview a change and return whether the user confirms it. Irreversible ones require `name` instead of yes."""
+        """Print the predicted effects of a cluster change, and return whether the user confirms it.
+
+        For an irreversible change, the user must type the target's name instead of "yes".
+        """
         self._say(question)
         self.say(effect.splitlines())
         if (cib := self.view.live.cib) is not None:
@@ -372,13 +378,19 @@ def run_plain_monitor(watched: list[MonitorTarget], *, read_only: bool) -> None:
 
 
 async def _propagate_feed_failure(feeds: list[asyncio.Task[None]]) -> None:
-    """Raise the exception of the first feed that dies. Otherwise the cluster would wrongly appear quiet."""
+    """Wait until a task that reads cluster status ends, and re-raise its exception.
+
+    Otherwise updates would stop unnoticed, and the cluster would appear unchanged.
+    """
     ended, _ = await asyncio.wait(feeds, return_when=asyncio.FIRST_COMPLETED)
     ended.pop().result()
 
 
 def _read(take: Callable[[str | None], object]) -> None:
-    """Pass each line of stdin to `take`, then None. Bypasses sys.stdin, whose lock no thread may hold at exit."""
+    """Read standard input and pass each line to the callback, then None at the end of input.
+
+    The file descriptor is read directly, because no thread may hold the lock of sys.stdin at exit.
+    """
     rest = b""
     while data := os.read(0, 4096):
         *whole, rest = (rest + data).split(b"\n")

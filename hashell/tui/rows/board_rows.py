@@ -42,7 +42,11 @@ _RUNNING_ROLES = ("Started", "Promoted", "Unpromoted")
 
 @dataclass
 class Folds:
-    """Fold state of the board: a default (`everything`; None decides by board size) and the rows toggled since."""
+    """Tracks which groups, clones and bundles are collapsed in the status table.
+
+    `everything` is the default for all rows (None collapses them only in a large table), and `changed` holds the rows
+    that the user toggled.
+    """
 
     everything: bool | None = None
     changed: set[str] = field(default_factory=set)
@@ -121,7 +125,10 @@ def _problem_resources(board: Board) -> set[str]:
 
 
 def _matches_filters(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
-    """Return whether a resource matches the filters. `told` holds the problem resources if only those are shown."""
+    """Return whether a resource passes the search text filter and the problems-only filter.
+
+    `told` holds the resources with reported problems, or is None if the problems-only filter is off.
+    """
     if told is not None and not any(each.problem or base_name(each.id) in told for each in (view, *parts)):
         return False
     if not text:

@@ -22,7 +22,7 @@ _NEAR, _NEXT = 0.5, 0.8
 
 
 def problem_rows(problems: Iterable[Problem], now: float, called: Callable[[str], str]) -> list[Row]:
-    """Return the rows of the Problems tab. `called` formats suggested commands."""
+    """Return the rows of the Problems tab. The `called` callback formats suggested commands."""
     return [
         Row(
             f"{i}/{p.kind}/{p.subject}",
@@ -70,7 +70,10 @@ def fencing_rows(board: Board) -> list[Row]:
 
 
 def _placeholder_reason(event: FencingEvent) -> str:
-    """Return a placeholder reason for a fencing event. Only the details read the real one from the saved input."""
+    """Return a generic reason for a fencing event, based on how it was requested.
+
+    The specific reason requires reading a saved scheduler input, which only the details page does.
+    """
     if event.by_hand:
         return "confirmed by hand"
     return "scheduled by the cluster: Enter shows why" if event.by_cluster else "requested by a client"

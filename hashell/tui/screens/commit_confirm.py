@@ -35,9 +35,10 @@ _NOT_BACK = "The change was not confirmed, and the rollback failed. Check the cl
 
 
 class PendingRollback:
-    """A rollback that runs unless `keep` is called in time. `cut` describes the connection at risk.
+    """An automatic rollback that undoes a change unless the user confirms it in time.
 
-    A confirmation before the change has taken effect proves nothing, because the connection may still break.
+    `cut` describes the user's connection that is at risk. A confirmation before the change has taken effect proves
+    nothing, because the connection may still break.
     """
 
     def __init__(self, guard: Guard, cut: str) -> None:
@@ -70,7 +71,7 @@ class PendingRollback:
         return self._until - time.monotonic()
 
     def keys(self) -> str:
-        """Return the key hints and countdown for the current phase."""
+        """Return the key hints and the countdown to show while a change awaits confirmation or rollback."""
         if self._left <= 0:
             return "the change is being rolled back …"
         if not self.can_be_kept:
@@ -78,7 +79,7 @@ class PendingRollback:
         return f"Still there?  Enter Keep the change (rollback in {self._left:.0f} s)"
 
     def ended(self) -> str:
-        """Return a message with the outcome, or '' while the rollback is still pending."""
+        """Return a message on how the automatic rollback ended, or '' while it is still pending."""
         if not self._guard.is_over():
             return ""
         return _KEPT if self._guard.was_kept() else _NOT_BACK if self._guard.has_failed() else _BACK

@@ -29,7 +29,7 @@ class CommandCompletions:
         self._known: dict[str, list[tuple[str, str]]] = {} if source is not None else {"": [], ALL: []}
 
     def after(self, head: str) -> list[tuple[str, str]]:
-        """Return the cached (word, description) completions after `head`; empty until they have been fetched."""
+        """Return the cached (word, description) completions for a partial command; empty if not yet fetched."""
         return self._known.get(" ".join(head.split()), [])
 
     def is_command(self, text: str) -> bool:
@@ -37,17 +37,20 @@ class CommandCompletions:
         return text.partition(" ")[0] in dict(self.after(""))
 
     def is_level(self, command: str) -> bool:
-        """Return whether `command` is a shell level. Until the levels are loaded, any single word counts as one."""
+        """Return whether a command names a sublevel of the shell, such as `resource`.
+
+        Until the list of levels has been loaded, any single word counts as one.
+        """
         levels = dict(self.after(LEVELS))
         return " " not in command and (command in levels or not levels)
 
     def wants(self, head: str) -> bool:
-        """Return whether the completions after `head` still need to be fetched."""
+        """Return whether the completions for a partial command still need to be fetched."""
         words = " ".join(head.split())
         return words not in (*self._known, *self._asked) and (words in ("", ALL) or self.is_command(words))
 
     async def ask(self, head: str, then: Callable[[], None]) -> None:
-        """Fetch and cache the completions after `head`, then call `then`."""
+        """Fetch and cache the completions for a partial command, and invoke the callback on success."""
         words = " ".join(head.split())
         self._asked.add(words)
         try:

@@ -78,7 +78,10 @@ def _is_searchable(command: Command) -> bool:
 
 
 def _board_actions() -> set[str]:
-    """Return the board's action names, which take precedence there over editor actions of the same name."""
+    """Return the names of the main screen's key actions.
+
+    On that screen, they take precedence over configuration editor actions of the same name.
+    """
     return {command.action for command in COMMANDS}
 
 

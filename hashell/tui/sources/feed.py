@@ -35,7 +35,7 @@ class SnapshotSource(Protocol):
     def on_change(self, callback: Callable[[], None]) -> None: ...
 
     async def alive(self) -> None:
-        """Return when the source answers."""
+        """Wait until the cluster or file responds, as a liveness check."""
 
     async def wait_lost(self) -> str:
         """Wait until the connection is lost, and return the reason."""
@@ -135,7 +135,7 @@ class Feed:
                 await asyncio.sleep(RETRY_SECONDS)
 
     async def _follow(self, source: SnapshotSource) -> str:
-        """Read from a source until it is lost or replaced, and return the reason for a loss."""
+        """Deliver status snapshots from one connection until it is lost or replaced. If lost, return the reason."""
         self._frozen = False
         self._changed.clear()
         source.on_change(self._changed.set)

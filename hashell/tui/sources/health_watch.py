@@ -1,4 +1,4 @@
-"""Runs the health checks for the monitor, and keeps the results that the board does not have already."""
+"""Runs cluster health checks for the monitor, keeping the problems that the status does not already show."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _ON_BOARD = ("status-", "fencing", "lease", "pending-node")
 
 
 class HealthWatch:
-    """Checks the local cluster in a child process, which neither slows the display nor delays its exit."""
+    """Runs health checks on the local cluster in a child process, so that they never block the monitor."""
 
     def __init__(self, on_change: Callable[[], None], command: Sequence[str] = ()) -> None:
         self._on_change = on_change
@@ -32,11 +32,11 @@ class HealthWatch:
         self._problems: list[Problem] = []
 
     def add_to(self, board: Board) -> Board:
-        """Return the board with the failed and unknown checks of the latest run."""
+        """Return the cluster status with the latest failed or inconclusive health checks added as risks."""
         return replace(board, risks=(*board.risks, *self._problems)) if self._problems else board
 
     async def run(self) -> None:
-        """Refresh periodically until cancelled."""
+        """Run the health checks periodically until cancelled."""
         await asyncio.sleep(_FIRST_DELAY)
         while True:
             await self.refresh()

@@ -41,7 +41,7 @@ class Prose(Static):
         self._lines = [part for line in lines for part in line.split("\n")]
 
     def tell(self, lines: Iterable[str]) -> None:
-        """Replace the text."""
+        """Replace the text that this widget displays."""
         self._lines = [part for line in lines for part in line.split("\n")]
         self.on_resize()
 

@@ -149,7 +149,10 @@ def new(session: Session, words: list[str]) -> None:
 
 
 def _switch(session: Session, name: str, made: str = "") -> None:
-    """Switch to a shadow CIB, or to the live CIB for "". After a single command, explain how to select it again."""
+    """Make the session use the named shadow CIB, or the live CIB if the name is empty.
+
+    If the shell exits after this command, also print how to select that CIB in later calls.
+    """
     session.end_line()
     session.drop_workspace()
     session.options.shadow = name

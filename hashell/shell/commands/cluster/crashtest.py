@@ -73,7 +73,10 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
 
 
 def _isolate_host(session: Session) -> None:
-    """Isolate this host from the other nodes for a while. The routes are restored even if this process exits."""
+    """Simulate a network split by temporarily blocking this host's routes to the other nodes.
+
+    The routes are restored even if this process exits.
+    """
     from hashell.client.hosts import read_local_node_name
 
     text, here = read_local_conf(NodeSettings()), read_local_node_name()

@@ -42,7 +42,7 @@ def _embedded_directory(session: Session) -> Path:
 
 
 def open_embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
-    """Return the user's embedded cluster, or None if there is none and `nodes` is not given."""
+    """Return the user's embedded cluster, or None if none exists and no node count is given."""
     from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
 
     try:
@@ -70,9 +70,9 @@ def _parse_count(text: str, usage: str, of: str) -> int:
 
 
 def _parse_node_arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
-    """Return the node count of --embedded (default 3, None without the option), and the node names or --all.
+    """Parse `[--embedded [N]] [--all|NODE…]` into (embedded node count, node names or --all).
 
-    Raises HashellError.
+    The count defaults to 3, and is None without --embedded. Raises HashellError.
     """
     names = [*words, ALL] if words.has(ALL) else list(words)
     if not words.has("--embedded"):
@@ -110,7 +110,10 @@ def start(session: Session, words: Arguments) -> ExitCode:
 
 
 def _switch_nodes(session: Session, cluster: EmbeddedCluster, work: Coroutine[Any, Any, object]) -> None:
-    """Start or stop embedded nodes with `work`, and count a change if other nodes run afterwards than before."""
+    """Run a coroutine that starts or stops embedded nodes.
+
+    The command is reported as having changed the cluster only if the set of running nodes changed.
+    """
 
     def list_running() -> list[str]:
         return [*filter(cluster.node_running, cluster.names), *filter(cluster.remotes.running, cluster.remotes.names)]

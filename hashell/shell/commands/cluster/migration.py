@@ -52,7 +52,10 @@ def migrate(session: Session, words: Arguments) -> ExitCode:
 
 
 def _finish(session: Session, begun: RollingJob | None) -> ExitCode:
-    """Release the feature set, which was held back so that nodes could return to an older Pacemaker."""
+    """Finalize a migration by letting the cluster use the newest CRM feature set that its nodes support.
+
+    Until then the feature set is pinned, so that nodes can return to an older Pacemaker.
+    """
     if begun is not None:
         raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
     held = pinned_feature_set(session.cib().root)

@@ -26,10 +26,10 @@ def _usage_error(usage: str, problem: str) -> HashellError:
 
 
 def _members(session: Session, command: str, embedded: str) -> list[Host]:
-    """Return the cluster members that are not voters.
+    """Return the hosts of the cluster nodes that can run resources.
 
-    Raises HashellError on a remote node, which cannot run `command`, and on an embedded cluster, with the hint
-    `embedded`.
+    Raises HashellError if called on a remote node or for an embedded cluster. `command` and `embedded` supply the hints
+    for these two errors.
     """
     refuse_on_remote_node(session, command)
     hosts = all_hosts(session.environ())

@@ -164,7 +164,10 @@ def _check_outages(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
 
 
 def _check_cluster_state(cluster: WatchedCluster, cib: Cib, ordered: RollingJob) -> Iterator[Diagnostic]:
-    """Yield the cluster's current problems, or only a note if an interrupted run explains them."""
+    """Yield an error for each cluster health problem found before a rolling upgrade or migration.
+
+    If an earlier run was interrupted on a node, yield only a note, because problems are then expected.
+    """
     left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *rolling_markers.in_standby(cib.root)])
     if left:
         yield Note(message=f"the work on {' '.join(left)} was interrupted and will be finished first")

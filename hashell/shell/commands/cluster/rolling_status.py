@@ -56,7 +56,10 @@ class WatchedCluster(SessionCluster):
 
 
 def _names(board: Board, wanted: Callable[[ResourceView], bool]) -> frozenset[str]:
-    """Return the ids of the primitives that satisfy `wanted`, without clone instance numbers or fence devices."""
+    """Return the ids of the primitives that match a predicate, excluding fence devices.
+
+    Clone instance numbers are removed.
+    """
 
     def found() -> Iterator[str]:
         for resource in board.resources:

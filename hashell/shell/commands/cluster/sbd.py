@@ -61,9 +61,9 @@ def _apply_setup(session: Session, hosts: Sequence[Host], wanted: Setup, *, cras
 
 
 def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
-    """Return the setup once the user has confirmed overwriting any disks with data. Raises HashellError otherwise.
+    """Ask before overwriting SBD disks that contain data, and return the SBD setup unchanged.
 
-    -F confirms, but -y does not, because scripts always pass it.
+    Raises HashellError unless the user confirms. -F confirms, but -y does not, because scripts always pass it.
     """
     for path, content in wanted.erased.items():
         question = f"{path} has data on it ({content}): overwrite it"

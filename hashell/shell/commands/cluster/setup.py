@@ -204,7 +204,10 @@ def remove(session: Session, words: Arguments) -> ExitCode:
 
 
 def _find_partly_removed(session: Session, names: Collection[str]) -> list[Host]:
-    """Return the named hosts, already gone from corosync.conf, that the CIB or the running node list still has."""
+    """Return the named hosts whose removal from the cluster is incomplete.
+
+    They are gone from corosync.conf, but still in the CIB or the running node list.
+    """
     try:
         lists = session.run(node_lists_of(session.cluster().source)) if names else None
         known = {*session.cib().member_names(), *lists.ring} if lists is not None else set()

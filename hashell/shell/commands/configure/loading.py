@@ -144,10 +144,10 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
 
 
 def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Element) -> None:
-    """Delete every object that no statement defines, except nodes with a state in `present`.
+    """Delete the CIB objects that the loaded statements omit, except nodes that have a status entry.
 
-    Node entries hold runtime data such as standby and promotion scores, whose loss would move resources. A file
-    without any `node` statement leaves all of them alone.
+    Node entries hold runtime data such as standby and promotion scores, whose loss would move resources. A file without
+    any `node` statement leaves all of them alone.
     """
     named = {(s.is_node, s.id) for s in statements if s.id}
     named |= {(True, state.get("uname", "")) for state in present.iterfind("status/node_state")}

@@ -275,7 +275,10 @@ def commit(session: Session, words: Arguments) -> None:
 
 
 def _expect_loaded(session: Session) -> None:
-    """Have -w check all resources of loaded files, so that repeating a failed deployment fails again."""
+    """Make the wait option (-w) check every resource in the loaded files, even unchanged ones.
+
+    Repeating a failed deployment then fails again instead of reporting success.
+    """
     if session.working_copy is not None:
         session.goals += [Goal(name, State.CONFIGURED) for name in sorted(session.working_copy.loaded)]
 

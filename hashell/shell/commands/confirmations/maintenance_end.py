@@ -69,9 +69,9 @@ def confirm_commit(session: Session, *, replace: bool = False) -> None:
 
 
 def confirm_maintenance_end(session: Session, before: etree._Element, after: etree._Element) -> None:
-    """Ask if maintenance ends between two CIBs so that resources would stop or run twice, or a node would be fenced.
+    """Ask for confirmation if a CIB change ends maintenance mode with harmful effects.
 
-    Raises HashellError unless the user confirms.
+    These are resources stopping or running twice, or a node being fenced. Raises HashellError unless the user confirms.
     """
     if session.has_agreed or not _may_suppress_recovery(before):
         return

@@ -48,7 +48,10 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
 
 
 def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
-    """On a voter without access to a CIB, ask if stopping the nodes would lose quorum. Return whether it would."""
+    """Ask for confirmation if stopping the nodes would lose quorum, and return whether it would.
+
+    This is the fallback for a voting-only node that cannot read a CIB.
+    """
     try:
         lost = bool(_servers(session)) and _would_lose_quorum(session, names)
     except HashellError:
@@ -61,7 +64,7 @@ def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
 
 
 def _servers(session: Session) -> tuple[str, ...]:
-    """Return the nodes that can run resources if this host is a voter, else ()."""
+    """On a voting-only node, return the names of the nodes that can run resources; elsewhere return ()."""
     source = find_source(session.base_environ(), session.options.node)
     return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
 

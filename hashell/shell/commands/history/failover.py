@@ -38,7 +38,10 @@ def failover(session: Session, words: list[str]) -> None:
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
-    """Return `names` extended with the objects that existed at the time of the loss but were deleted since."""
+    """Return the known node and resource names, plus those configured when the node was lost.
+
+    The logs of a failover may mention objects that have since been deleted.
+    """
     then = next((one for one in found.inputs() if one.when >= loss.when), None)
     return names.beside(Names.of(read_input(then.path))) if then else names
 
@@ -60,7 +63,10 @@ def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
 
 
 def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
-    """Return the latest loss that concerns `name`, and the primitives that `name` stands for. Raises HashellError."""
+    """Find in the logs the latest node loss that affected the named node or resource.
+
+    Return it with the ids of that resource's primitives. Raises HashellError if there is none.
+    """
     known = find_losses(found.lines(), names)
     resources: frozenset[str] = frozenset()
     if not name:

@@ -81,7 +81,10 @@ def _require_name(name: str) -> str:
 
 
 def _save(session_: Session, found: Records, name: str) -> None:
-    """Save the period and filters. For a live cluster also copy the files, because nodes eventually delete them."""
+    """Save a history session's time range and log filters under a name.
+
+    For a live cluster, also copy the history files, because nodes eventually delete them.
+    """
     path = _path(name, there=False)
     source = found.source
     try:

@@ -33,9 +33,10 @@ def apply_edit(session: Session, edit: Callable[[Cib], object], *, quietly: bool
 
 
 def _should_override_members(session: Session, name: str, attribute: str, value: str) -> bool:
-    """Return whether to override members' conflicting settings, according to manage_children or a prompt.
+    """Return whether a meta attribute set on a group or clone should override its members' own values.
 
-    The default is no, because a member may have been stopped on purpose.
+    The manage_children preference or a prompt decides. The default is no, because a member may have been stopped on
+    purpose.
     """
     wanted = session.preferences.get("core.manage_children")
     if wanted != "ask":

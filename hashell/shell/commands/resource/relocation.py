@@ -91,7 +91,7 @@ def ban(session: Session, words: Arguments) -> None:
 
 
 def _change_quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
-    """Apply a temporary change without printing its notes, which assume that it is permanent."""
+    """Apply a temporary CIB edit, suppressing the messages that would describe it as permanent."""
     return apply_edit(session, work, quietly=True)
 
 
@@ -163,7 +163,10 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
 
 
 def _still_active_on(session: Session, name: str, before: list[str]) -> list[str]:
-    """Return the nodes where a resource is still active. Lost nodes count only if it ran nowhere else."""
+    """Return the nodes where a resource is still active after a stop request.
+
+    Lost nodes are included only if the resource was running on no other node.
+    """
     board = session.board()
     others = board.lost() if set(before) - board.lost() else set()
     return [node for node in board.places(name) if node not in others]

@@ -133,7 +133,7 @@ def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, param
 
 
 def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter, values: Collection[str]) -> None:
-    """Report where a formerly plain value remains."""
+    """Warn where a parameter's plaintext value remains readable after it was converted to a secret."""
     source = session.cluster().source
     assert isinstance(source, LiveSource)
     warn(

@@ -53,9 +53,10 @@ class InheritedResources:
         self._offers += 1
 
     def take_over(self, wish: Callable[[], None], confirm: Callable[[], None]) -> None:
-        """Load the previous controller's history, then request shutdown (`wish`) and `confirm` the join.
+        """Load a crashed controller's resource history from the CIB, then request shutdown and finish joining.
 
-        This is the only time when the CIB is synchronized and the DC has not yet replaced that history.
+        Only at this point is the CIB synchronized and that history not yet replaced by the DC. The callbacks `wish` and
+        `confirm` send the shutdown request and the join confirmation.
         """
         if self.ctx.led_by != THEIRS or not self._executor.has_unprobed():
             confirm()
@@ -113,7 +114,10 @@ class InheritedResources:
         return not self._known
 
     def look(self) -> bool:
-        """Poll the probes, and return True to repeat the shutdown request one interval after the last result."""
+        """Check on the resource probes that delay shutdown; return True when shutdown should be requested again.
+
+        That is one polling interval after the last probe result.
+        """
         if not self._looks:
             self._known = True
             return True

@@ -52,7 +52,10 @@ def _carry_over(before: _Element, history: _Element) -> None:
 
 
 def _as_start(pending: _Element, history: _Element) -> _Element:
-    """Copy a pending entry as a start. A stop that is queued behind a start has overwritten the start's entry."""
+    """Copy a pending operation's history entry, converting a stop to a start.
+
+    A stop that is queued behind a start has overwritten the start's entry.
+    """
     start = shallow_copy(pending)
     if start.get("operation") == "stop":
         start.attrib.update({"operation": "start", "operation_key": f"{history.get('id')}_start_0"})
@@ -65,7 +68,10 @@ def _result_keys(state: _Element) -> set[str | None]:
 
 
 def _is_outstanding(record: _Element, told: _Element) -> bool:
-    """Return whether an entry is pending, and the history `told` has no result for it or for a later operation."""
+    """Return whether an operation that the CIB shows as pending is still unfinished on a joining node.
+
+    It is if the node's reported history has no result for it or for a later operation.
+    """
     key, begun = record.get("transition-key"), integer_of(record, "last-rc-change")
     single = (result for result in told if not integer_of(result, "interval"))
     return record.get("op-status") == _PENDING and not any(
@@ -74,7 +80,10 @@ def _is_outstanding(record: _Element, told: _Element) -> bool:
 
 
 def _still_marked(record: _Element, last: _Element | None) -> str:
-    """Return the task marked at the previous join if the last result has not changed since, else ''."""
+    """Return the action recorded as in progress at a node's previous join, if it may still be running.
+
+    Return '' if the resource's last result has changed since.
+    """
     task = record.get(IN_PROGRESS, "") if record.get("crm-debug-origin") == AT_JOIN else ""
     if last is None or any(record.get(name) != last.get(name) for name in ("transition-key", "call-id")):
         return ""

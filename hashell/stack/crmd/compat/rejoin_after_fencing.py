@@ -30,7 +30,10 @@ class RejoinAfterFencing:
         self._pause = _FIRST
 
     def outlived_fencing(self) -> None:
-        """Rejoin and start polling after an outdated report that this node was fenced, if Pacemaker peers exist."""
+        """Rejoin the DC after a late report that this node was fenced, if any peer runs Pacemaker.
+
+        Also start polling the CIB, in case the DC discards this node's join state later.
+        """
         if any(peer.make != OURS for peer in self._ctx.peers.active() if peer.name != self._ctx.name):
             self._pause = _FIRST
             if self._ctx.state is State.NDC:

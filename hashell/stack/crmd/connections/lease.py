@@ -27,7 +27,10 @@ _RETRY_DELAY = 1.0  # seconds before retrying a failed read
 
 
 class LeaseConnection:
-    """Reports lease state through `on_read(state, expired nodes)`; the state is '' if unsupported, as with Corosync."""
+    """Reads the fencing lease state from the membership daemon for the controller.
+
+    It calls `on_read(state, expired nodes)`. The state is '' if leases are unsupported, as with Corosync.
+    """
 
     def __init__(self, settings: NodeSettings, on_read: Callable[[str, frozenset[int]], None]) -> None:
         self._on_read = on_read

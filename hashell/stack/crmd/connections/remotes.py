@@ -142,7 +142,7 @@ class _Link(ExecutorCalls):
     # -- requests ----------------------------------------------------------------------------------------------
 
     def send(self, element: etree._Element) -> int:
-        """Send a request; returns its number."""
+        """Send a request to the remote node and return the request id."""
         number = next(self._shared.numbers)
         if self._stream is not None:
             self._stream.send(with_remote_header(element, REQUEST, number))
@@ -187,7 +187,7 @@ class _Link(ExecutorCalls):
 
 
 class RemoteConnections:
-    """Performs the controller's effects that involve remote nodes."""
+    """Manages the controller's connections to Pacemaker Remote nodes, and sends requests over them."""
 
     def __init__(self, settings: NodeSettings, news: RemoteCallbacks) -> None:
         self._shared = _Shared(settings, news)
@@ -231,7 +231,10 @@ class RemoteConnections:
             link.send(to_remote("shutdown_ack" if effect.wait else "shutdown_nack"))
 
     def do(self, effect: fx.OnRemote) -> None:
-        """Queue a request for a remote executor. It is dropped without a connection, which the core tracks itself."""
+        """Queue a request for a remote node's executor, or drop it if the node is not connected.
+
+        The controller's state machine handles lost connections separately.
+        """
         if link := self._links.get(effect.node):
             news = self._shared.news
             link.worker.put(lambda: send_to_executor(link, effect.order, news.order_refused, news.order_cancelled))

@@ -167,11 +167,14 @@ class ExecutorState:
         return rsc_id in self.resources and self.resources[rsc_id].last is not None
 
     def has_unprobed(self, but: Collection[str] = ()) -> bool:
-        """Return whether a previous controller left resources, except those in `but`, whose state is unknown."""
+        """Return whether any resource registered by a previous controller process is in an unknown state.
+
+        Resource ids listed in `but` are ignored.
+        """
         return any(not (self._has_result(id) or id in self.inherited or id in but) for id in self.registered)
 
     def list_unhandled_inherited(self) -> list[str]:
-        """Return the resources that a previous controller left running and that have no result since."""
+        """Return the resources left running by a previous controller process that have no new operation result."""
         return [id for id in self.inherited if not self._has_result(id)]
 
     def active(self) -> list[str]:

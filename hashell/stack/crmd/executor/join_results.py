@@ -1,4 +1,4 @@
-"""Results that race with the join, in which the DC replaces the node's history with an earlier snapshot.
+"""Tracks operation results that the DC may overwrite with older history while this node joins.
 
 They must be written again: a monitor reports only changes, so an overwritten failure would never be recovered.
 """
@@ -18,7 +18,7 @@ class JoinResults:
         self._written: dict[str, Written] | None = None
 
     def begin(self) -> None:
-        """Start collecting results after the history snapshot was sent."""
+        """Start collecting operation results, after this node has sent its history to the DC in a join."""
         self._written = {}
 
     def end(self) -> None:
@@ -30,5 +30,5 @@ class JoinResults:
             self._written[op.key] = resource, op, origin
 
     def all(self) -> list[Written]:
-        """Return the results in the order of writing, except those cleaned up since."""
+        """Return the operation results recorded during the join, in order, except those cleaned up since."""
         return [written for written in (self._written or {}).values() if not written[1].removed]

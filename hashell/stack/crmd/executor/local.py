@@ -30,7 +30,10 @@ _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
 
 
 class LocalExecutor(NodeExecutor):
-    """Runs operations on the local node. Those on remote connection resources go to `connect(effect)`."""
+    """Runs resource operations on the local node.
+
+    Operations on Pacemaker Remote connection resources are passed to the `connect` callback.
+    """
 
     def __init__(self, context: Context, connect: Callable[[ExecutorEffect], None]) -> None:
         super().__init__(context, context.name, str(context.node_id))
@@ -43,7 +46,7 @@ class LocalExecutor(NodeExecutor):
         self._behind_stop: dict[str, list[tuple[Operation, Requester]]] = {}  #: monitors, by resource
 
     def confirm(self) -> None:
-        """Reset the per-join state as this node sends its history to the DC."""
+        """Begin tracking new results and pending starts as this node sends its operation history to the DC."""
         self.join_results.begin()
         self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
@@ -82,7 +85,7 @@ class LocalExecutor(NodeExecutor):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
-        """Answer the DC's start request with an identical earlier start, and return whether there was one.
+        """Reuse an identical running or completed start for the DC's start request; return whether one exists.
 
         That start may be in progress, come from a failover plan, or belong to a transition that an election
         interrupted. Repeating it would delay all dependent actions.
@@ -190,6 +193,6 @@ def _are_from_different_dcs(one: Operation, other: Operation) -> bool:
 
 
 def _is_same_start(begun: Operation, ordered: Operation) -> bool:
-    """Return whether `begun` is a start with the same parameters as the requested one."""
+    """Return whether an earlier operation is a start with the same parameters as the requested start."""
     digests = [operation_digest(op.parameters, recurring=False) for op in (begun, ordered)]
     return begun.action == "start" and digests[0] == digests[1]

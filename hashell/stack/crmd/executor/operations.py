@@ -355,7 +355,10 @@ class NodeExecutor:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def ack(self, op: Operation, asker: Requester) -> None:
-        """Send a result directly to the requester, bypassing the CIB (section 3.7)."""
+        """Send an operation result directly to its requester, bypassing the CIB.
+
+        See docs/reference/daemons.md 3.7.
+        """
         origin = DIRECT
         resource = etree.Element("lrm_resource", id=op.resource)
         key_id = "" if op.action == "notify" else f"{op.resource}_last_0"
@@ -460,7 +463,7 @@ class NodeExecutor:
 
 
 def _alert_event(done: Operation, node: str) -> AlertEvent:
-    """Build the alert event for a completed operation (section 6.6)."""
+    """Build the alert event for a completed resource operation (docs/reference/daemons.md 6.6)."""
     result = done.result
     told = {
         "node": node,

@@ -1,4 +1,6 @@
-"""Refusing starts that depend on a resource which lease recovery is stopping (`failover/lease_recovery.py`).
+"""Refuses to start resources whose dependencies are being stopped after a fencing lease expired.
+
+`failover/lease_recovery.py` runs those stops.
 
 The DC learns of the stops one by one, and could restart a service on an address that is about to stop or has just
 stopped. A hashell DC retries a refused start after a second. Pacemaker retries at once, so its refusal is delayed.
@@ -24,7 +26,10 @@ _STALE_START_WINDOW = 10.0
 
 @dataclass(slots=True)
 class _StoppedChain:
-    """A resource chain that has stopped, possibly without the DC's knowledge."""
+    """A virtual IP and its dependent resources, stopped locally after the fencing lease expired.
+
+    The DC may not know of the stops yet.
+    """
 
     stopped: set[str]
     call: int  # id of the CIB request that recorded the stop, or of a later one
@@ -33,7 +38,10 @@ class _StoppedChain:
 
 
 class StartGuard:
-    """Refuses outdated starts through `refuse(op, asker)`, which makes the DC retry."""
+    """Refuses starts that the DC ordered before it knew of the stops caused by a fencing lease expiry.
+
+    The callback `refuse(op, asker)` makes the DC retry.
+    """
 
     def __init__(
         self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Requester], None]
@@ -48,7 +56,7 @@ class StartGuard:
         self._held: list[tuple[Operation, Requester]] = []
 
     def follow(self, waiting: Iterable[str]) -> None:
-        """Update the chains being stopped from the resources that still await their stop."""
+        """Track, per virtual IP, which resources are being stopped after the fencing lease expired."""
         going: dict[str, set[str]] = {}
         for id in waiting:
             if address := self.chains.get(id):
@@ -60,11 +68,14 @@ class StartGuard:
         self._going = going
 
     def joined(self) -> None:
-        """Forget the stopped chains, because the join reports them to the DC."""
+        """Forget the locally initiated resource stops once this node has reported them to the DC in a join."""
         self._ended.clear()
 
     def take(self, start: Operation, asker: Requester) -> bool:
-        """Refuse a start, now or soon; False if it may be carried out."""
+        """Refuse a start that conflicts with stops after a fencing lease expiry; return whether it is refused.
+
+        The refusal is delayed if the DC runs Pacemaker.
+        """
         address = self.chains.get(start.resource, "")
         if address not in self._going and not self._may_be_old(address, start):
             return False
@@ -76,13 +87,13 @@ class StartGuard:
         return True
 
     def answer(self) -> None:
-        """Send the delayed refusals."""
+        """Send the DC the queued refusals of its start requests."""
         held, self._held = self._held, []
         for start, asker in held:
             self._refuse(start, asker)
 
     def _may_be_old(self, address: str, start: Operation) -> bool:
-        """Return whether a start may be outdated, because lease recovery has stopped one of its prerequisites.
+        """Return whether the DC may have ordered a start unaware that a dependency was stopped locally.
 
         The constraints may have changed since, so the transition after a refusal is trusted: its input includes the
         stop.

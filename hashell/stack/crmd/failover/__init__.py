@@ -1,4 +1,6 @@
-"""Precomputed failover plans ("standing orders" on the wire): the starts that follow the loss of a node at once.
+"""Precomputed failover plans: the resource starts to run immediately when a node is lost.
+
+Peer messages call them "standing orders".
 
 After a loss, an election and a join may delay the next transition. An idle DC therefore runs the scheduler for the loss
 of each node, including itself (`planner.py`, `scheduler_input.py`), and broadcasts the starts that depend on no other

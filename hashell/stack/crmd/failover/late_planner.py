@@ -1,4 +1,4 @@
-"""Failover plans computed after a node loss that no plan covered, while a slow transition is still running.
+"""Computes a failover plan on demand when a node is lost during a slow transition and no plan exists.
 
 A new transition must wait for the old one, and a database may take minutes to start. Resources that ran only on the
 lost node need not wait for that, so the DC computes a plan now and nodes run it on receipt. Like transition actions,
@@ -57,7 +57,7 @@ class LatePlanner:
         self._asked: _PlanRequest | None = None
 
     def look(self) -> None:
-        """Discard any pending plan request and schedule a new one, after a membership or configuration update."""
+        """Restart on-demand failover planning after a membership or configuration change, if a node is lost."""
         self._asked = None
         if self._find_lost_node() is not None:
             self.ctx.emit(SetTimer(BELATED_TIMER, _PLANNING_DELAY))

@@ -1,4 +1,4 @@
-"""Stopping a returning node's lease-covered resources, which may have failed over while it was excluded.
+"""Stops resources that may have failed over while this node was cut off and its fencing lease expired.
 
 After the lease expires, each virtual IP stays blocked until it is restarted. If the node rejoined with the covered
 resources, the cluster would find them active twice and restart them, or consider the blocked ones healthy. It therefore
@@ -45,7 +45,7 @@ _BLOCKED_REASON = "traffic blocked since the node was excluded from the membersh
 
 
 class LeaseRecovery:
-    """Stops lease-covered resources one at a time, and delays the join until they have stopped."""
+    """Stops the resources protected by an expired fencing lease, one at a time, before the node rejoins."""
 
     def __init__(
         self, context: Context, lrm: LocalExecutor, joiner: Joiner, confirm: Callable[[etree._Element], None]
@@ -80,7 +80,10 @@ class LeaseRecovery:
         self._continue_join()
 
     def told(self, mute: bool) -> None:
-        """Start recovery when this node's traffic is first reported as blocked. Later starts are not affected."""
+        """Begin stopping resources on the first report that an expired fencing lease blocks this node's traffic.
+
+        Resources started later are not affected.
+        """
         before, self._mute = self._mute, mute
         if not mute:
             self._clearing = self._early = False
@@ -99,7 +102,7 @@ class LeaseRecovery:
         self._continue_join()
 
     def advance(self) -> None:
-        """Continue with the next resource if the current stop has finished.
+        """Stop the next resource affected by the fencing lease expiry, once the current stop has finished.
 
         Operations that the DC requested since are not blocked, and waiting for them would prevent the join forever.
         """
@@ -152,7 +155,10 @@ class LeaseRecovery:
         self._stop_next()
 
     def _plan_more_stops(self, _rc: int, cib: etree._Element | None) -> None:
-        """Also stop the resources that became lease-covered during this node's absence, per the synchronized CIB."""
+        """Queue stops for further resources that the synchronized CIB shows may have failed over.
+
+        They may have come under the fencing lease while this node was absent.
+        """
         self._reading = False
         if self._clearing:
             more = [id for id in reversed(self._read(cib)) if id not in self._taken]
@@ -165,9 +171,10 @@ class LeaseRecovery:
         self._stop_next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:
-        """Return the resources that may have failed over, in start order, and record their chains and stop timeouts.
+        """Return the resources that may have failed over from this node, in start order.
 
-        Resources now active on other nodes are included, because leases may have been disabled in the meantime.
+        Also record their dependencies and stop timeouts. Resources now active on other nodes are included, because
+        leases may have been disabled in the meantime.
         """
         if cib is None:
             return []

@@ -77,7 +77,7 @@ class FailoverPlanner:
         self._last: tuple[Basis, int] | None = None  # basis and expiry of the last complete round
 
     def settle(self) -> None:
-        """Schedule a new planning round, after the DC began waiting or the CIB or leases changed."""
+        """Schedule recomputing the failover plans, after the DC began waiting or the CIB or leases changed."""
         self._round = None
         if self._waits:
             due = max(self._rested, self._paid - _SAVED / _SHARE)
@@ -90,7 +90,11 @@ class FailoverPlanner:
 
     @property
     def _is_useful(self) -> bool:
-        """Whether the DC is free to plan and has peers that can run plans. This can change during a CIB query."""
+        """Whether the DC should compute failover plans now.
+
+        It must be idle or waiting, with fencing leases enabled and peers that all support plans. This can change during
+        a CIB query.
+        """
         peers = self.ctx.peers
         several = len(peers.active()) > 1 and peers.all_support_plans()
         return several and self.ctx.leases and self._waits
@@ -101,7 +105,7 @@ class FailoverPlanner:
         self.ctx.emit(CancelTimer(QUIET_TIMER))
 
     def quiet(self) -> None:
-        """Start a planning round after the quiet period."""
+        """Start computing failover plans once the delay after the last cluster change has passed."""
         if self._is_useful:
             self.ctx.cib("cib_query", None, None, 0, self._read)
 

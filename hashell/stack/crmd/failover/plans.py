@@ -67,7 +67,7 @@ class Basis:
 
     @classmethod
     def of(cls, peers: PeerTable, version: str) -> Basis:
-        """Return the basis for a CIB version and the current membership."""
+        """Return the CIB version and current membership for which a failover plan will be valid."""
         ring = frozenset(peer.node_id for peer in peers.all() if peer.member)
         return cls(version, ring, frozenset(peer.node_id for peer in peers.active()))
 
@@ -82,7 +82,10 @@ class FailoverPlans:
     ring_id: str = ""  # for late plans: a frozen DC's message may arrive in a later ring with the same members
 
     def added_to(self, former: FailoverPlans | None) -> FailoverPlans:
-        """Return these plans merged with earlier ones of the same basis. Each plan arrives in its own message."""
+        """Return these failover plans merged with earlier ones for the same CIB version and membership.
+
+        Each plan arrives in its own message.
+        """
         if former is None or former.basis != self.basis:
             return self
         return FailoverPlans(self.basis, {**former.losses, **self.losses})
@@ -113,7 +116,7 @@ class FailoverPlans:
 
 
 def has_expired(until: int, epoch: float) -> bool:
-    """Return whether a plan valid until `until` (0 for no limit) has expired at wall-clock time `epoch`."""
+    """Return whether a failover plan's wall-clock expiry time has passed. An expiry of 0 means never."""
     return bool(until) and epoch >= until
 
 
@@ -180,7 +183,7 @@ def extract_planned_starts(
 
 
 def _merge_prerequisites(inputs: list[_Prerequisites]) -> _Prerequisites | None:
-    """Merge the prerequisites of several inputs; return None if they span more than one node."""
+    """Combine the sets of planned starts that an action waits for; return None if they span several nodes."""
     nodes = {reach.node for reach in inputs if reach.node}
     if len(nodes) > 1:
         return None

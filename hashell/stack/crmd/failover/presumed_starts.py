@@ -34,28 +34,40 @@ class _Start:
 
     @property
     def is_settled(self) -> bool:
-        """Whether the DC has since sent an action for this resource, or the CIB already recorded the start."""
+        """Whether this failover start needs no more tracking: the CIB shows it, or the DC has acted since."""
         return self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
 
     def is_answered_by(self, action: Action) -> bool:
-        """Return whether `action` resolves this start: a change on its node or, if it was not marked, any start."""
+        """Return whether a transition action supersedes this unconfirmed start from a failover plan.
+
+        If the start was in the scheduler input, any change on its node does. Otherwise any start does.
+        """
         return action.is_change and (action.node == self.order.node if self.marked else action.task == "start")
 
 
 class PresumedStarts:
-    """Tracks presumed failover starts on every node, because any node may become the next DC."""
+    """Tracks the starts that a failover plan may have triggered but that the CIB does not show yet.
+
+    Every node does so, because any node may become the next DC.
+    """
 
     def __init__(self, context: Context) -> None:
         self.ctx = context
         self._starts: dict[str, _Start] = {}  #: by resource
 
     def add(self, lost: int, orders: Iterable[PlannedStart], *, due: bool = False) -> None:
-        """Presume the starts planned for the loss of node `lost`; `due` means that its lease has expired."""
+        """Record that the resource starts in a lost node's failover plan may have begun.
+
+        `due` means that the node's fencing lease has expired.
+        """
         for order in orders:
             self._starts[order.resource] = _Start(order, lost, self.ctx.now, self.ctx.is_dc, due)
 
     def look(self) -> None:
-        """Note expired leases, and drop the starts for nodes that returned before their lease expired."""
+        """Update the unconfirmed failover starts from the current membership and fencing lease state.
+
+        Starts are dropped if the lost node returned before its lease expired.
+        """
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
             start.due |= start.lost in self.ctx.silent
@@ -63,16 +75,16 @@ class PresumedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """Let the presumed starts expire if this node joins another DC, which then becomes responsible for them."""
+        """Let the records of unconfirmed failover starts expire after joining another DC, which tracks them."""
         for start in self._starts.values():
             start.lasts &= self.ctx.is_dc
 
     def forget_node(self, node: str) -> None:
-        """Drop the presumed starts of a node that has joined, because its history is now complete."""
+        """Forget the unconfirmed failover starts on a node that has joined and reported its full history."""
         self._starts = {id: start for id, start in self._starts.items() if start.order.node.lower() != node.lower()}
 
     def _open(self) -> list[_Start]:
-        """Prune resolved and expired starts, and return the remaining ones on active nodes."""
+        """Return the unconfirmed failover starts on active nodes, after dropping resolved and expired ones."""
         for resource, start in list(self._starts.items()):
             if start.is_settled or (not start.lasts and self.ctx.now - start.at > _JOINING):
                 del self._starts[resource]
@@ -85,7 +97,7 @@ class PresumedStarts:
         return {(name, start.order.resource) for start in self._open() for name in names if name != start.order.node}
 
     def mark(self, cib: etree._Element) -> None:
-        """Add the presumed starts to the scheduler input as pending operations.
+        """Add the starts that failover plans may have triggered to the scheduler input, as pending operations.
 
         They are omitted while the lost node may still hold its lease, because the scheduler would not delay them.
         """
@@ -103,10 +115,10 @@ class PresumedStarts:
                 start.marked = True
 
     def put_off(self, transition: Transition) -> float:
-        """Return the seconds to await a lease expiry before running a transition that contradicts a presumed start.
+        """Return the seconds to delay a transition that starts a resource elsewhere than a failover plan does.
 
-        The result is usually 0. An expiry not reported here by then reached no node in time, because the membership
-        daemons differ by at most one token hold.
+        The delay, usually 0, waits for the lost node's fencing lease to expire. An expiry not reported here by then
+        reached no node in time, because the membership daemons differ by at most one token hold.
         """
         unmarked = {start.order.resource: start for start in self._open() if not start.marked}
         against = (
@@ -118,7 +130,7 @@ class PresumedStarts:
         return max((0.0, *(start.at + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def decided(self, transition: Transition) -> set[str]:
-        """Record the actions of a new transition that resolve presumed starts; return the nodes that must rejoin.
+        """Match a new transition's actions to unconfirmed failover starts; return the nodes that must rejoin.
 
         An abort may still prevent those actions. A node must rejoin if the transition presumes a start there but has no
         action for it, as in maintenance mode. Otherwise the resource might run nowhere while the presumption is kept,

@@ -71,7 +71,10 @@ class FailoverRunner:
                 self._carry_out(node_id, plan)
 
     def presume_started(self, belated: FailoverPlans) -> None:
-        """Presume that a late plan's starts have begun, and discard earlier plans. Every potential DC must do so."""
+        """Record the starts of a failover plan computed after a node loss as begun, and drop earlier plans.
+
+        Every node that may become DC must do so.
+        """
         self._known = self._loss = self.unserved = None
         for node_id, plan in belated.losses.items():
             self.expected.add(node_id, plan.orders, due=True)
@@ -92,7 +95,7 @@ class FailoverRunner:
         self.look()
 
     def ring_changed(self) -> None:
-        """Note a membership change, which a lease state report will follow."""
+        """Note that the membership has changed and that its fencing lease state has not arrived yet."""
         self._ring_changed, self._leases_told = self.ctx.now, False
         self.look()
 
@@ -122,11 +125,14 @@ class FailoverRunner:
         return known.losses.get(loss.node_id)
 
     def _is_open(self, loss: _Loss) -> bool:
-        """Return whether this node may still act on the loss without the DC."""
+        """Return whether this node may still run the failover plan for a node loss without waiting for the DC."""
         return not (loss.acted or self._passed_on) and self.ctx.now - loss.at <= LOSS_WINDOW
 
     def _fits(self, loss: _Loss, plan: Plan) -> bool:
-        """Return whether the plan is unexpired, the node has quorum, and both membership views match the plan."""
+        """Return whether a failover plan may run: it is unexpired, there is quorum, and the membership matches.
+
+        Both the cluster members and the active controllers are compared.
+        """
         if self._known is None or has_expired(plan.until, self.ctx.epoch) or not self.ctx.have_quorum:
             return False
         basis, peers, gone = self._known.basis, self.ctx.peers.all(), {loss.node_id}
@@ -137,7 +143,7 @@ class FailoverRunner:
 
     @property
     def undecided(self) -> bool:
-        """Whether a plan may still run once the lease state arrives, which takes milliseconds."""
+        """Whether the decision to run a failover plan awaits the fencing lease state, which takes milliseconds."""
         loss = self._loss
         return loss is not None and self._plan() is not None and self._is_open(loss) and not self._leases_told
 
@@ -186,12 +192,12 @@ class FailoverRunner:
         self._waiting, self._passed_on = [], True
 
     def joined(self) -> None:
-        """End the plan, because this node is about to send its history to the DC."""
+        """Stop running the failover plan, because this node is about to send its operation history to the DC."""
         self.end()
         self.expected.joined()
 
     def decided(self, transition: Transition) -> set[str]:
-        """Note a new transition on the DC, and return the nodes that must rejoin to report their starts."""
+        """Return the nodes that must rejoin to report failover starts that a new transition leaves unresolved."""
         if self.unserved in self.ctx.counted_silent:
             self.unserved = None
         return self.expected.decided(transition)

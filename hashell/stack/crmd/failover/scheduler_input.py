@@ -37,7 +37,7 @@ def count_histories(cib: etree._Element) -> int:
 
 
 def simulate_node_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
-    """Return the scheduler input that node `dc` would use after node `lost` failed and before it is fenced."""
+    """Return the scheduler input that the given DC would use after a node is lost but before it is fenced."""
     question = copy_tree(cib)
     question.set("dc-uuid", str(dc))
     question.set("have-quorum", "true")
@@ -115,7 +115,10 @@ def _iter_plain_primitives(cib: etree._Element) -> Iterator[str]:
 
 
 def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> bool:
-    """Add a pending start to a node's history in `cib`; return False if it is there or the node has no state."""
+    """Add a pending start to a node's operation history in a CIB, and return whether it was added.
+
+    It is not added if the start is already recorded or the node has no status entry.
+    """
     target = next(request.iterchildren("primitive"))
     op = parse_operation_request(request, target)
     resource = Resource(op.resource, agent_of(target))

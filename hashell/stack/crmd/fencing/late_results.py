@@ -38,9 +38,10 @@ class FencingTiming(NamedTuple):
         return cls(CAME_SINCE in told.attrib and fencers <= 1, since, ASKED_SINCE in told.attrib)
 
     def is_outdated(self, node: Peer | RemoteNode | None, began: float) -> bool:
-        """Return whether the node may have received resources since the request; `began` is the controller's start.
+        """Return whether a fencing result is stale because its target may have rejoined since the request.
 
-        The fencer always reports that a remote node may be back, even one that failed right after connecting.
+        The node may then have received resources. `began` is this controller's start time. The fencer always reports
+        that a remote node may be back, even one that failed right after connecting.
         """
         if self.back_since is None:
             return False

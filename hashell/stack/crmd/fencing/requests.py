@@ -134,7 +134,10 @@ class Fencing:
             self.te.restart("Fencing of an earlier transition")
 
     def _answered(self, token: int, ok: bool, has_device: bool) -> Action | None:
-        """Account for a fencing result, and return the action if it succeeded and must be recorded."""
+        """Process a fencing result, and return its transition action if a success must be recorded in the CIB.
+
+        A failure is counted and aborts the transition.
+        """
         action = self._asked.pop(token, None)
         if action is None or action.confirmed or not self.te.active:
             return None
@@ -165,7 +168,7 @@ class Fencing:
             self.ctx.emit(AttrdUpdate(action.node, values))
 
     def _pop_pending_actions(self, target: str) -> list[Action]:
-        """Remove and return our pending actions for `target`, which another client has had fenced."""
+        """Remove and return the pending fencing actions for a node already fenced at another client's request."""
         self.failures.pop(target, None)
         found = {
             token: action
@@ -290,7 +293,10 @@ class Fencing:
             )
 
     def _handle_node_lookup(self, target: str, rc: int, node: etree._Element | None) -> None:
-        """Record the fencing of an unseen node, using the id of its `<node>` or connection resource in the CIB."""
+        """Record the fencing of a node unknown to this controller, using the id that a CIB query returned.
+
+        The id is that of its `<node>` or connection resource.
+        """
         if rc or node is None:
             self.ctx.log("warning", f"node {target} was fenced, but is not in this cluster's configuration")
         else:
@@ -303,7 +309,10 @@ class Fencing:
             self._write_remote(target)
 
     def _write_remote(self, node: str) -> None:
-        """Record a remote node's fencing time, which the scheduler reads (section 5.4), and purge its attributes."""
+        """Record a remote node's fencing time for the scheduler, and purge the node's attributes.
+
+        See docs/reference/daemons.md 5.4.
+        """
         self.ctx.emit(AttrdPurge(node))
         self.ctx.remotes.fenced(node)
         gone = {"id": node, "in_ccm": "false"}

@@ -11,7 +11,10 @@ from hashell.stack.crmd.effects import AttrdUpdate
 
 
 class MissingWatchdogReporter:
-    """Sets a node attribute when two consecutive checks find no watchdog, which is armed only after joining."""
+    """Sets a node attribute to report a missing watchdog after two consecutive failed checks.
+
+    One check is not enough, because the watchdog is armed only after the node joins.
+    """
 
     def __init__(self, context: Context) -> None:
         self.ctx = context

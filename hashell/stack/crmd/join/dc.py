@@ -71,7 +71,10 @@ class DcJoin:
         self.ctx.log("info", f"join {self.join_id}: {self.ctx.peers.count(JoinPhase.WELCOMED)} offers")
 
     def offer_one(self, message: etree._Element | None) -> None:
-        """Send join offers to this node and the sender of `message` or, without one, to all nodes not in the round."""
+        """Send a join offer to the node that announced itself, and to the DC itself.
+
+        Without an announcement, offer to all active nodes that are not yet in the join round.
+        """
         self.syncing = self.finalize_due = False
         if message is None:
             for peer in self.ctx.peers.active():
@@ -229,7 +232,7 @@ class DcJoin:
             peer.expected = "member" if _has_active_resources(state) else "down"
 
     def _preserve_unclean_nodes(self, states: list[etree._Element]) -> None:
-        """Keep absent nodes unclean if the replaced CIB showed active resources there.
+        """Keep absent nodes marked for fencing if the CIB showed active resources there before it was synced.
 
         The winning CIB may come from a newly started node that has no record of them.
         """

@@ -33,7 +33,10 @@ class UnwrittenAttributes:
         self._since: float | None = None
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
-        """Remember the attributes before the CIB of `source` replaces them, except that node's own."""
+        """Remember the node attributes before a peer's CIB replaces the local one, to detect any it loses.
+
+        That peer's own attributes are ignored.
+        """
         self._before |= _collect_attribute_keys(state for state in states if state.get("uname") != source)
 
     def replaced(self, states: Iterable[etree._Element]) -> None:

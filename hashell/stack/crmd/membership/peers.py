@@ -69,7 +69,7 @@ class Peer:
 
     @property
     def glimpsed(self) -> bool:
-        """Whether the node was never seen or left before its controller was heard, so its resources are unknown."""
+        """Whether the node is absent and its controller was never heard from, so its resources are unknown."""
         return not self.member and not self.online and not self.expected
 
 
@@ -140,7 +140,7 @@ class PeerTable:
         self._peers.pop(name.lower(), None)
 
     def restarting(self, now: float, grace: float) -> float:
-        """Return the remaining seconds of the `grace` period for crashed controllers on member nodes to restart."""
+        """Return how many more seconds to wait for crashed controllers on member nodes to restart."""
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)
 

@@ -95,13 +95,16 @@ class RemoteNodes:
         self._nodes.pop(name.lower(), None)
 
     def host_lost(self, host: str, now: float) -> None:
-        """Mark the remote nodes whose connections were hosted by a lost cluster node."""
+        """Mark as orphaned the remote nodes whose connections ran on a cluster node that was just lost."""
         for node in self._nodes.values():
             if node.here and node.host.lower() == host.lower():
                 node.orphaned = now
 
     def begin(self) -> None:
-        """On becoming DC, assume that any configured remote node may have been used while this node was away."""
+        """Clear every remote node's "unused" mark when this node becomes the DC.
+
+        Another DC may have run resources on any of them while this node was away.
+        """
         self._looked = False
         for node in self._nodes.values():
             node.unused = False
@@ -127,9 +130,10 @@ class RemoteNodes:
         return nodes
 
     def learn(self, nodes: etree._Element, now: float) -> None:
-        """Apply the DC's list of remote nodes.
+        """Update the local cache of remote nodes from the list that the DC sent.
 
-        Unchanged entries are skipped, because the DC may be this node or may not know yet that a host was lost.
+        Unchanged entries are skipped, because the DC may be this node or may not know yet that a connection host was
+        lost.
         """
         for entry in nodes.iterchildren("node"):
             name, here = entry.get("id") or "", entry.get("node_state") == MEMBER

@@ -52,7 +52,7 @@ class Phase(Enum):
 
 
 class CibPresence(Enum):
-    """How a remote connection appears in the CIB."""
+    """Whether the CIB has a remote connection's configuration, only its operation history, or neither."""
 
     NONE = auto()
     HISTORY = auto()  # no longer configured, but its history remains
@@ -66,16 +66,19 @@ class ConnectionHost(Protocol):
         """Report the result of an operation on the connection, or a changed result of a recurring one."""
 
     def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
-        """Announce the connected node, then call `ready()`. `moved` means that its resource history is still valid."""
+        """Announce to the cluster that a remote node is connected, then complete the connection's start.
+
+        `moved` means that the connection migrated here, so the node's resource history is still valid.
+        """
 
     def went(self, connection: Connection, place: str) -> None:
         """Report that the connection was stopped, not migrated. `place` is its last address and port, or ''."""
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
-        """Call `found` with whether the disconnected node is known to have active resources."""
+        """Check whether a disconnected remote node has known active resources; pass the answer to a callback."""
 
     def try_again(self) -> None:
-        """Request a new transition although no action failed."""
+        """Ask the DC to run the scheduler again, without reporting a failure."""
 
     def dismiss(self, connection: Connection) -> None:
         """Move all resources off the node, then close the connection."""
@@ -84,10 +87,10 @@ class ConnectionHost(Protocol):
         """Report that the connection's name or address belongs to another node."""
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
-        """Look up in the CIB another remote node that appears to have the same address and port."""
+        """Check whether a remote node with a conflicting address is in the CIB; pass the answer to a callback."""
 
     def follows(self, connection: Connection, name: str) -> None:
-        """Retry the connection once the deleted node `name`, which has the same address, is gone."""
+        """Arrange to retry a connection once the deleted remote node that occupies its address is gone."""
 
     def failed(self, connection: Connection, reason: str) -> None:
         """Report an unexpected disconnect that no operation result has reported."""
@@ -223,10 +226,10 @@ class Connection:
         return f"{self._address} port {self._port}"
 
     def _choose_address(self, op: Operation) -> None:
-        """Connect to the node, using its previous address if that changed while resources were active there.
+        """Connect to a remote node, at its old address if it was reconfigured while resources were active there.
 
-        They would otherwise keep running unmanaged and be started again at the new address. This does not apply to a
-        guest node, whose container or virtual machine has been stopped.
+        Those resources would otherwise keep running unmanaged and be started again at the new address. This does not
+        apply to a guest node, whose container or virtual machine has been stopped.
         """
         known = self.ctx.remote(self.name)
         last, self._former = known.place if known is not None else "", False
@@ -271,7 +274,7 @@ class Connection:
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
 
     def _resolve_address_conflict(self, number: int, other: str, trace: CibPresence) -> None:
-        """Fail the start if node `other` still occupies the same address and port; otherwise connect."""
+        """Fail the connection's start if another remote node still has the same address and port; else connect."""
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         if trace is CibPresence.NONE or self.ctx.remotes.at(self.place) != other:
@@ -305,7 +308,7 @@ class Connection:
             self._advance()
 
     def refused(self, number: int, reason: str, *, hopeless: bool) -> None:
-        """Retry a failed connection attempt, or fail the start if it is `hopeless` or out of time."""
+        """Retry a failed attempt to connect to the remote node, or fail the start if it timed out or cannot work."""
         if number != self._number or self.phase is not Phase.CONNECTING:
             return
         if not hopeless and self._remaining_seconds() > _MIN_TIME_FOR_RETRY:
@@ -330,10 +333,10 @@ class Connection:
         self.ctx.emit(CheckRemotePort(self.name, self._number, address, port))
 
     def listens(self, number: int, listens: bool) -> None:
-        """Handle a port check of a node that shut down or was unreachable, and trigger a retry once it is back.
+        """Handle the result of polling an absent remote node's port, and trigger a reconnect once it opens.
 
-        Nothing else would make the cluster retry. A node whose port was always open rejected us and would do so again,
-        whereas one that shut down accepts connections only after restarting.
+        Nothing else would make the cluster retry. A node whose port was always open rejected the connection and would
+        do so again, whereas one that shut down accepts connections only after restarting.
         """
         if number != self._number or not self._waits:
             return
@@ -370,7 +373,10 @@ class Connection:
         self._end(OcfCode.OK)
 
     def taken_over(self) -> None:
-        """Handle another client connecting to the node, which is expected in a migration and a failure otherwise."""
+        """Handle the notice that another client has connected to the remote node.
+
+        This is expected while the connection migrates to another cluster node, and is a failure otherwise.
+        """
         if self.phase is not Phase.UP:
             return
         if not self._may_move:

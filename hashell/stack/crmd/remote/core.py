@@ -87,7 +87,7 @@ class RemoteNodeManager:
         self._own.result(replace(op, call_id=self._calls, result=replace(result, exec_ms=int(1000 * taken))))
 
     def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
-        """Integrate a remote node after its connection started here or migrated here."""
+        """Bring a remote node online after its connection resource started on, or migrated to, this node."""
         executor = self._executor(connection.name)
         executor.begin()
         self._released.pop(connection.name.lower(), None)
@@ -151,7 +151,10 @@ class RemoteNodeManager:
         self._delete(name, "lrm" if same_life else "*")
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
-        """Call `found` with whether the node's history, which outlasts a disconnect, shows active resources."""
+        """Check whether a remote node's history shows active resources, and pass the answer to a callback.
+
+        The operation history outlasts a disconnect.
+        """
 
         def read(rc: int, history: etree._Element | None) -> None:
             found(not rc and history is not None and any(map(was_active, history.iter("lrm_resource"))))
@@ -180,7 +183,10 @@ class RemoteNodeManager:
         self._write_state(connection.name, "remote_node_down", in_ccm="0")
 
     def no_machine(self, connection: Connection) -> None:
-        """Broadcast that a connection duplicates another node, so that the DC does not fence that node by mistake."""
+        """Broadcast that a remote connection has another node's name or address.
+
+        This keeps the DC from fencing that other node by mistake.
+        """
         if self.ctx.peers.get(connection.name) is None:
             self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
 
@@ -203,7 +209,7 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def follows(self, connection: Connection, name: str) -> None:
-        """Retry a renamed node's connection once its old connection `name` is gone.
+        """Arrange to retry a renamed remote node's connection once the connection with its old name is gone.
 
         The scheduler stops the old connection after the new one has failed.
         """
@@ -240,7 +246,7 @@ class RemoteNodeManager:
     # -- remote node state -----------------------------------------------------------------------------------
 
     def _broadcast_state(self, name: str, *, here: bool, place: str) -> None:
-        """Broadcast that a remote node is connected at `place`, or has disconnected from there."""
+        """Notify all controllers that a remote node connected or disconnected, and at which address and port."""
         extra = {"id": name, "in_ccm": "true" if here else "false"}
         if here:
             extra["connection_host"] = self.ctx.name
@@ -264,10 +270,10 @@ class RemoteNodeManager:
             self._own.forget_failures(heir)
 
     def restore_histories(self, then: Callable[[], None]) -> None:
-        """Rewrite the remote nodes' history entries that the CIB lost in a join, then call `then`.
+        """Restore remote nodes' operation history that the CIB lost during a join, then run the callback.
 
-        Disconnected nodes are skipped, because they are probed again on reconnection. Superseded connections are
-        forgotten.
+        Disconnected nodes are skipped, because they are probed again on reconnection. Broken connections that another
+        cluster node has re-established are forgotten.
         """
 
         def held() -> list[RemoteExecutor]:
@@ -301,11 +307,11 @@ class RemoteNodeManager:
         return found
 
     def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
-        """Drop the history of broken connections that run on another member, according to the node `states` by id.
+        """Discard the local history of failed remote connections that another cluster node has re-established.
 
         The scheduler would attribute the failure to the current connection, and fence a healthy remote node. A former
         host's history also shows the connection as running, so the other one must be newer: either the remote node
-        reported the takeover, or the timestamps say so.
+        reported the takeover, or the timestamps say so. `states` maps node ids to `<node_state>` elements.
         """
         others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
         for connection in self._list_broken_connections():

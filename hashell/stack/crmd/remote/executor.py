@@ -39,7 +39,7 @@ class RemoteExecutor(NodeExecutor):
         self.state, self.connected = ExecutorState(), True
 
     def adopt_history(self, history: etree._Element | None) -> None:
-        """Adopt the resources and recurring monitors in `history` after the connection migrated here."""
+        """Load a remote node's resources and monitors from its CIB history after its connection migrated here."""
         for entry in history.iter("lrm_resource") if history is not None else ():
             resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
             self.state.resources[resource.id] = resource
@@ -53,7 +53,11 @@ class RemoteExecutor(NodeExecutor):
             self.result(done)
 
     def hold_results(self) -> None:
-        """Buffer the results of the previous host's operations until `adopt_history` is called."""
+        """Buffer a remote node's operation results until its history has been loaded from the CIB.
+
+        After a connection migrates to this node, results can arrive for monitors that another cluster node started.
+        `adopt_history` registers those monitors and processes the buffer.
+        """
         self._early = []
 
     def result(self, done: Operation) -> None:
@@ -88,7 +92,7 @@ class RemoteExecutor(NodeExecutor):
         super().reprobe(message)
 
     def missing_in(self, known: etree._Element | None) -> etree._Element | None:
-        """Return a `<node_state>` with our still valid history entries that the CIB state `known` lacks, or None."""
+        """Return a `<node_state>` with the remote node's valid operation history that the CIB lacks, or None."""
         state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
         resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
         there = {each.get("id"): each for each in known.iter("lrm_rsc_op")} if known is not None else {}
@@ -131,7 +135,7 @@ def _is_still_valid(id: str, entry: etree._Element, resource: Resource) -> bool:
 
 
 def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
-    """Return whether our history entry supersedes the CIB's entry with the same id.
+    """Return whether a locally recorded operation result is newer than the CIB's entry with the same id.
 
     The latter may come from another connection host, or from the DC after an action timed out.
     """

@@ -1,7 +1,7 @@
-"""Preventing a partition without quorum from restarting a resource that is known only by a failed probe.
+"""Keeps a partition without quorum from restarting a resource merely because its probe failed.
 
-The scheduler treats it as active and, with `no-quorum-policy=freeze`, restarts it in place. It may never have run
-there, and be active in the other partition. Once it is stopped, later transitions leave it stopped.
+The scheduler treats such a resource as active and, with `no-quorum-policy=freeze`, restarts it in place. It may never
+have run there, and be active in the other partition. Once it is stopped, later transitions leave it stopped.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMO
 
 @dataclass(frozen=True)
 class FailedProbes:
-    """The resources that a node knows only by a failed probe (`doubted`), and those known to be `running`."""
+    """Separates resources that count as active only because a probe failed from those known to be running."""
 
     doubted: frozenset[str] = frozenset()
     running: frozenset[str] = frozenset()
 
     @classmethod
     def of(cls, cib: etree._Element) -> FailedProbes:
-        """Classify the active resources of the nodes whose controller is online."""
+        """Divide the active resources of online nodes into those with a failed probe and those known to run."""
         doubted: set[str] = set()
         running: set[str] = set()
         for state in cib.iterfind("status/node_state"):
@@ -38,7 +38,7 @@ class FailedProbes:
         return cls(frozenset(doubted), frozenset(running))
 
     def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
-        """Return the resources that the actions stop and must not start again."""
+        """Return the resources that a transition stops after a failed probe and must not start again."""
         stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
         return frozenset(stop.resource_id for stop in stops if stop.resource_id not in self.running or _shares_id(stop))
 
@@ -50,7 +50,10 @@ def _shares_id(action: Action) -> bool:
 
 
 def _probe_failed(resource: etree._Element) -> bool:
-    """Return whether the last conclusive result is a failed probe. Demotes are ignored, as recovery starts with one."""
+    """Return whether a resource's last conclusive operation result is a failed probe.
+
+    Demote results are ignored, because recovery starts with a demote.
+    """
     ops = (op for op in resource.iterchildren("lrm_rsc_op") if op.get("operation") != "demote")
     telling = [op for op in ops if not integer_of(op, "interval") or integer_of(op, "rc-code") in _FOUND]
     last = max(telling, key=lambda op: integer_of(op, "call-id", -1), default=None)

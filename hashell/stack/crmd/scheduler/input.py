@@ -34,9 +34,10 @@ def drop_false_remotes(ctx: Context, cib: etree._Element) -> None:
 
 
 def hide_removed_remotes(ctx: Context, cib: etree._Element) -> None:
-    """Hide removed remote nodes that only the history of absent cluster nodes mentions.
+    """Remove deleted remote connections from offline cluster nodes' history in the scheduler input.
 
-    The scheduler would fence them, although their hosts may have become cluster nodes.
+    The scheduler would fence those remote nodes, although their hosts may have become cluster nodes. Remote nodes that
+    still have a `<node_state>` are kept.
     """
     known = {element.get("id") for element in cib.iterfind("configuration/resources//primitive")}
     known |= {state.get("uname") for state in cib.iterfind("status/node_state")}
@@ -66,7 +67,7 @@ def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
 
 
 def apply_membership(ctx: Context, cib: etree._Element) -> None:
-    """Mark the nodes that the DC has lost as lost, whatever the CIB says.
+    """Mark nodes outside the DC's current membership as offline in the scheduler input.
 
     The CIB manager may merge with another partition before the controller learns of it. The scheduler would then plan
     actions for nodes that have not joined, such as stopping the majority's resources for lack of quorum.

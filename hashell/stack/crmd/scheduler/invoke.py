@@ -40,7 +40,11 @@ _BUSY_RETRY = 1.0
 
 
 class Decision(NamedTuple):
-    """The scheduler's result. `second` is its result for `InheritedOperations.dependency_input`, if that was needed."""
+    """The transition that the scheduler computed, and optionally a second one used for comparison.
+
+    The second reveals which actions depend on operations that were already running when their node joined. See
+    `InheritedOperations.dependency_input`.
+    """
 
     transition: Transition
     second: Transition | None = None
@@ -110,7 +114,7 @@ class Scheduling:
         return Delay(WaitReason.CIB) if self._query in self.ctx.pending_cib else None
 
     def _wait_for_updates(self) -> Delay | None:
-        """Return a delay while updates that the scheduler must see are in transit."""
+        """Return a reason to postpone the scheduler if CIB, fencing lease or fail count updates are pending."""
         if self._changes_pending() or self.fencing.unwritten:
             return Delay(WaitReason.CIB, _BUSY_RETRY)
         if self.standing.undecided:
@@ -120,7 +124,7 @@ class Scheduling:
         return None
 
     def _wait_for_stability(self) -> Delay | None:
-        """Return a delay while a controller is restarting or transitions keep failing."""
+        """Return a reason to postpone the scheduler if a controller is restarting or transitions keep failing."""
         restart, backoff = self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.te.backoff.wait(self.ctx.now)
         if restart > backoff:
             nodes = tuple(peer.name for peer in self.ctx.peers.all() if peer.vanished and peer.expected != "down")
@@ -128,7 +132,7 @@ class Scheduling:
         return self._pause(WaitReason.BACKOFF, backoff) if backoff else None
 
     def _wait_for_merge(self, cib: etree._Element) -> Delay | None:
-        """Return a delay while nodes or their attributes are still missing after partitions merged."""
+        """Return a reason to postpone the scheduler if nodes or attributes are missing after partitions merged."""
         down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
         if seconds := self.ctx.quorum_grace.wait(self.ctx.now, down):
             return self._pause(WaitReason.QUORUM_GRACE, seconds)
@@ -169,7 +173,10 @@ class Scheduling:
         self.ctx.emit(InvokeScheduler(self._awaited, cib))
 
     def _prepare_input(self, cib: etree._Element) -> None:
-        """Turn a copy of the CIB into the scheduler input, and note the facts needed to adjust the graph."""
+        """Edit a copy of the CIB into the scheduler input.
+
+        Also record the failed probes, fail counts and unfinished operations needed to adjust the resulting transition.
+        """
         cib.set("dc-uuid", str(self.ctx.node_id))
         cib.set("have-quorum", "true" if self.ctx.have_quorum else "false")
         self.ctx.remotes.read(cib)
@@ -239,7 +246,7 @@ class Scheduling:
                 self._rejoin(peer, "to learn which resources its failover plan has started")
 
     def _rejoin(self, peer: Peer, purpose: str) -> None:
-        """Make a joined node report its state again."""
+        """Make a node repeat its join with the DC, so that it reports its resource state again."""
         self.ctx.log("notice", f"rejoining {peer.name} {purpose}")
         peer.phase = JoinPhase.NONE
         self.ctx.raise_input("NODE_JOIN")

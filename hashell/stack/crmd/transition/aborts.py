@@ -102,7 +102,7 @@ def _analyze_history(element: etree._Element, node_id: str, busy: bool) -> Itera
 
 
 def _element(change: etree._Element) -> etree._Element | None:
-    """Return the element that a change creates, or the resulting attributes of the one it modifies."""
+    """Return the XML element that a CIB patchset entry creates or modifies, in its new state, or None."""
     if change.get("operation") == "create":
         return change[0] if len(change) else None
     result = change.find("change-result")

@@ -31,10 +31,11 @@ _HIDDEN_TIES = etree.XPath(
 
 
 def find_possible_dependents(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
-    """Return the actions of other resources that may depend on the stopping ones in `going`.
+    """Return the actions of a transition that may depend on the given stopping resources.
 
-    Unrelated resources are excluded, because load balancing alone could move them in the second run. The meaning of
-    each constraint is left to the scheduler. If relations cannot be determined, all changes are returned.
+    A second scheduler run then decides which really do. Resources that no constraint relates are excluded, because load
+    balancing alone could move them in that run. If relations cannot be determined, all other location and role changes
+    are returned.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")
@@ -52,7 +53,7 @@ def find_possible_dependents(question: etree._Element, graph: Transition, going:
 
 
 def build_input_without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
-    """Return a copy of the scheduler input for `graph` in which the `going` resources are stopped or demoted.
+    """Return a copy of the scheduler input that shows the given resources as permanently stopped or demoted.
 
     A promotion or migration in progress is treated as never completing.
     """
@@ -72,18 +73,24 @@ def build_input_without(question: etree._Element, graph: Transition, going: Coll
 
 
 def find_missing_actions(second: Transition, changes: Iterable[Action]) -> list[Action]:
-    """Return the actions in `changes` that the second graph lacks."""
+    """Return those of the given actions that have no equivalent in another scheduler run's transition."""
     sound = {_action_identity(action) for action in second.actions.values() if action.is_change}
     return [action for action in changes if _action_identity(action) not in sound]
 
 
 def _action_identity(action: Action) -> tuple[str, str, str]:
-    """Identify an action across scheduler runs. Its key is unsuitable, as anonymous clones are renumbered."""
+    """Return a value that identifies the same action in different scheduler runs.
+
+    The operation key is unsuitable, because anonymous clone instances are renumbered.
+    """
     return action.node, action.resource_id, action.task
 
 
 def _other_places(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
-    """Yield the nodes on which an instance has, or will get, the role that `one` is losing."""
+    """Yield the nodes where the resource of an unfinished operation is active or scheduled to start.
+
+    For an unfinished promote or demote, yield the nodes where it is or will be promoted.
+    """
     has_role, gives_role = (was_promoted, ("promote",)) if one.is_role_change else (was_active, _BEGINS)
     for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(one.resource)}]"):
         if has_role(history):

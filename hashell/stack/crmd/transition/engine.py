@@ -107,7 +107,7 @@ class TransitionEngine:
         return max(1.0, min(due, interval)) if interval else 86400.0
 
     def offered(self) -> None:
-        """Stop waiting for the stops that nodes will report in the join they were just offered."""
+        """After a join offer, stop awaiting the resource stops that the joining nodes will report in the join."""
         if not self.graph.complete:
             for action in self.holds.inherited.stops_reported_at_join(self.graph):
                 self._hold_back(action, "its node to report it when joining")
@@ -383,7 +383,7 @@ class TransitionEngine:
             self.advance()
 
     def check_remote_batch(self) -> None:
-        """Recompute for the connected remote nodes if the other connections make no progress."""
+        """Abort the transition if remote connection attempts have stalled, so that connected nodes can be used."""
         if not self.graph.complete and self._remote_batch.stuck():
             self._abort_for_new_remotes()
             self.advance()

@@ -60,7 +60,10 @@ class Results:
         self._handle_action_result(action, node_id, element, key, rc)
 
     def _will_be_reported_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
-        """Return whether this is a successful failover start that the node will report again for our own action."""
+        """Return whether a result is a successful failover plan start that the current transition also requests.
+
+        The node will then report the result again for the transition's own action.
+        """
         return (
             key.uuid == FAILOVER_PLAN_UUID
             and effective_rc(rc) == key.target_rc
@@ -97,7 +100,10 @@ class Results:
         self.te.advance()
 
     def _postpone_start(self, action: Action) -> None:
-        """Postpone a refused start and its dependents only. A full abort each time would starve long transitions."""
+        """Leave a start that a node refused, and the actions that depend on it, to the next transition.
+
+        Other actions continue, because a full abort each time would starve long transitions.
+        """
         self.te.graph.put_off = True
         self.te.graph.fail(action)
         self.te.graph.abort(0, Completion.RESTART, "Start postponed")

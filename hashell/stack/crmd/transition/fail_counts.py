@@ -26,13 +26,13 @@ class PendingFailCounts:
         self._there: list[tuple[str, str, str]] = []  # node id, attribute and path in the last scheduler input
 
     def asked(self, name: str, now: float) -> None:
-        """Await an update of the named attribute."""
+        """Record that an update of a fail count attribute was requested, so that the scheduler waits for it."""
         if not self._coming:
             self._since = now
         self._coming[name] = None
 
     def decided(self, cib: etree._Element) -> None:
-        """Record the fail counts in the scheduler input."""
+        """Remember which fail count attributes the scheduler input contains."""
         self._there = [
             (state.get("id") or "", pair.get("name") or "", _patchset_path(pair))
             for state in cib.iterfind("status/node_state")
@@ -64,7 +64,7 @@ class PendingFailCounts:
         return max([updates, *(since + _LEAVING for since in self._leaving.values())])
 
     def wait(self, now: float) -> float:
-        """Return the seconds until the next check, or 0 if the scheduler may run."""
+        """Return the seconds to wait before checking pending fail counts again, or 0 if the scheduler may run."""
         left = self._since + min(max(self.cost, _LEAST), _MOST) - now
         if left <= 0:
             self._coming.clear()

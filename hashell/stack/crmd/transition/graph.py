@@ -25,7 +25,7 @@ from hashell.stack.crmd.transition.ready_queue import Lane, ReadyQueue
 
 
 class Completion(IntEnum):
-    """The step that follows a transition. A higher value overrides a lower one."""
+    """What the DC does when a transition ends: nothing, wait, recompute or shut down. The highest value wins."""
 
     DONE = 0
     WAIT = 1
@@ -251,7 +251,10 @@ class Transition:
         return any(action.is_change for action in done) and not any(action.failed for action in done)
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
-        """Stop firing synapses below `priority`, and keep the highest requested completion."""
+        """Abort the transition, so that actions below the given priority no longer start.
+
+        `completion` is the DC's next step, such as recomputing. The highest one requested is kept.
+        """
         if priority > self.abort_priority:
             self.abort_priority = priority
         if completion > self.completion:

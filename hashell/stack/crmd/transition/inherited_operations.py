@@ -1,8 +1,7 @@
-"""Stops, migrations and role changes that were in flight when their node joined
-(`model.operation.find_unfinished_operations`).
+"""Tracking of stops, migrations and role changes that were already running when their node joined the DC.
 
-The DC holds back the actions of that resource on that node, and those that depend on it (`dependents.py`). The
-operation's result triggers a new transition.
+`model.operation.find_unfinished_operations` detects them. The DC holds back the actions of that resource on that node,
+and those that depend on it (`dependents.py`). The operation's result triggers a new transition.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ class InheritedOperation(NamedTuple):
 
 
 class InheritedOperations:
-    """Tracks inherited operations and selects the actions that must wait for them."""
+    """Tracks operations that were running when their node joined, and selects the actions that must wait."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
@@ -49,7 +48,10 @@ class InheritedOperations:
         self._quorate = True  #: when the last transition was asked for
 
     def read(self, cib: etree._Element) -> None:
-        """Update the inherited operations from the scheduler input, keeping the deadlines of known ones."""
+        """Read from the scheduler input which operations were still running when their node joined.
+
+        Operations that are already tracked keep their deadlines.
+        """
         before, self.operations, self._quorate = self.operations, {}, self._ctx.have_quorum
         if before:
             self._ctx.emit(CancelTimer(INHERITED_TIMER))
@@ -66,23 +68,33 @@ class InheritedOperations:
 
     @property
     def found(self) -> bool:
-        """Whether the last scheduler input contained an inherited operation."""
+        """Whether the last scheduler input had an operation that was still running when its node joined."""
         return bool(self.operations)
 
     def _remaining_seconds(self) -> dict[Place, float]:
-        """Return the seconds until each result is overdue. Overdue results are presumed lost and omitted."""
+        """Return the seconds until each unfinished operation times out, by (node, resource).
+
+        Operations past their timeout are presumed lost and omitted.
+        """
         left = {key: operation.period.deadline - self._ctx.now for key, operation in self.operations.items()}
         return {key: seconds for key, seconds in left.items() if seconds > 0}
 
     def dependency_input(self, graph: Transition) -> etree._Element | None:
-        """Return the input of a second scheduler run that identifies dependent actions, or None if not needed."""
+        """Build a scheduler input that reveals which actions depend on operations begun before a node joined.
+
+        Return None if no action could depend on one, so that no second scheduler run is needed.
+        """
         left = self._remaining_seconds()
         if self._cib is None or not left or not find_possible_dependents(self._cib, graph, left):
             return None
         return build_input_without(self._cib, graph, left)
 
     def hold(self, graph: Transition, second: Transition | None) -> list[Action]:
-        """Return the actions to hold back. Without the `second` graph, these are all that might be dependent."""
+        """Return the actions that must wait for operations that were already running when their node joined.
+
+        `second` is the scheduler's result for `dependency_input`. Without it, every possibly dependent action is
+        returned.
+        """
         left = self._remaining_seconds()
         if self._cib is None or not left:
             return []
@@ -95,9 +107,10 @@ class InheritedOperations:
         )
 
     def stops_reported_at_join(self, graph: Transition) -> list[Action]:
-        """Return the running stops, caused by quorum loss, that their nodes will report when they join.
+        """Return the pending stop actions, scheduled without quorum, on nodes that are now joining the DC.
 
-        A join cannot finish during a transition, so waiting for them would block the whole cluster.
+        The nodes report these stops in the join. A join cannot finish during a transition, so waiting for them would
+        block the whole cluster.
         """
         joining = [peer for peer in self._ctx.peers.active() if peer.phase is JoinPhase.WELCOMED]
         names = {peer.name for peer in joining if peer.takes_orders and not self._quorate}
@@ -113,6 +126,9 @@ def _place(action: Action) -> Place:
 
 
 def _may_outlive_transition(action: Action) -> bool:
-    """Return whether the action may outlive its transition, which it may not if clone notifications must follow."""
+    """Return whether a transition may end without waiting for this resource action.
+
+    It may not if clone notifications must follow the action.
+    """
     notifies = action.task == "notify" or is_true(action.attributes.get("CRM_meta_notify"))
     return action.kind == "rsc_op" and (action.task in ("monitor", "start", "promote") or not notifies)

@@ -1,4 +1,4 @@
-"""Holding back actions that conflict with an inherited operation or with the unknown state of a pending node.
+"""Delays actions that are unsafe until a node has joined, or an operation begun before its join has ended.
 
 The transition stays open meanwhile, so the cluster does not appear idle, but a newer transition replaces it at once.
 """
@@ -45,7 +45,7 @@ class Interlocks:
         self._failed: set[tuple[str, str]] = set()
 
     def read(self, cib: etree._Element) -> None:
-        """Collect the inherited operations, pending nodes and failures from the scheduler input."""
+        """Read unfinished operations, nodes that have not joined, and failed resources from the scheduler input."""
         self.inherited.read(cib)
         self._pending_nodes = find_pending_nodes(cib)
         self._failed = find_failed_resources(cib) if self._pending_nodes or self.inherited.found else set()
@@ -56,9 +56,10 @@ class Interlocks:
         probe_first(graph)
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
-        """Return each action to hold back with the event it waits for, and record the causes in `current`.
+        """Return the actions of a transition that must wait, each with a description of what it waits for.
 
-        `second` is the scheduler's result for `InheritedOperations.dependency_input`.
+        The causes are also stored in `current`. `second` is the scheduler's result for
+        `InheritedOperations.dependency_input`.
         """
         inherited = self.inherited.hold(graph, second)
         self.current = [self._hold_for_node(graph, node) for node in self._pending_nodes]
@@ -74,7 +75,10 @@ class Interlocks:
         return held + [(action, "the held start or promotion that replaces it") for action in ends]
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
-        """Return the hold for a pending node, which ends in fencing if `node-pending-timeout` applies."""
+        """Return a record of the promotions that must wait for a node to join, and of the wait's deadline.
+
+        The wait ends in fencing if `node-pending-timeout` applies.
+        """
         ctx, reason = self._ctx, WaitReason.PENDING_NODE
         earlier = (hold.period.since for hold in self.current if (hold.reason, hold.node) == (reason, node.name))
         since, peer = next(earlier, ctx.now), ctx.peers.get(node.name)

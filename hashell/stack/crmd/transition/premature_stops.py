@@ -18,9 +18,9 @@ _OPPOSITE_TASKS = {"stop": "start", "demote": "promote"}
 def find_premature_stops(
     graph: Transition, held: Collection[Action], failed: Collection[tuple[str, str]]
 ) -> list[Action]:
-    """Return the stops and demotions that only prepare held actions or other moves of healthy resources.
+    """Return the stops and demotions of healthy resources whose start or promotion elsewhere is delayed.
 
-    Holding them delays no recovery and leaves no surplus instance active. `failed` is the result of
+    Postponing them too delays no recovery and leaves no surplus instance active. `failed` is the result of
     `find_failed_resources` for the graph's input.
     """
     late = find_reachable((action.id for action in held), graph.followers())

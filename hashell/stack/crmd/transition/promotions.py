@@ -21,7 +21,7 @@ from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
 @dataclass(frozen=True)
 class PendingNode:
-    """A member that has not joined. `harmless` are the resources known not to be promoted on it."""
+    """A cluster member that has not yet joined the DC, with the resources known not to be promoted on it."""
 
     name: str
     harmless: frozenset[str]
@@ -69,7 +69,7 @@ def probe_first(graph: Transition) -> None:
 
 
 def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
-    """Order each promotion after the fencing of the pending nodes that may have the role.
+    """Order each promotion after the fencing of unjoined nodes on which the resource may still be promoted.
 
     The scheduler does so only for resources with `requires=fencing`.
     """
@@ -84,7 +84,10 @@ def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
 
 
 def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
-    """Order a synapse after the `wanted` actions, except those that would form a cycle, and update `followers`."""
+    """Make a transition graph synapse wait for more actions, skipping any that would create a cycle.
+
+    The new edges are also added to the `followers` index.
+    """
     own = synapse.actions[0].id
     later = find_reachable([own], followers) if wanted else set()
     for number in (number for number in wanted if number not in later and number not in synapse.inputs):

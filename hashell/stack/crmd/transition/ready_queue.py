@@ -13,7 +13,7 @@ Lane = tuple[tuple[str, ...], ...]
 
 
 class ReadyQueue:
-    """The indexes of ready synapses, sorted within lanes."""
+    """A priority queue of runnable transition graph synapses, grouped into lanes by the job limits they share."""
 
     def __init__(self) -> None:
         self._lanes: dict[Lane, list[int]] = {}
@@ -22,7 +22,10 @@ class ReadyQueue:
         self._missed: list[tuple[int, Lane]] = []  # added after the walk had passed their index
 
     def add(self, place: int, lane: Lane) -> None:
-        """Queue a ready synapse. A walk in progress yields it unless it has passed that index."""
+        """Queue the index of a transition graph synapse that is ready to run.
+
+        An iteration in progress still yields it, unless it is already past that index.
+        """
         if place < self._here[0]:
             self._missed.append((place, lane))
         else:
@@ -30,7 +33,11 @@ class ReadyQueue:
             heappush(self._heads, (place, lane))
 
     def walk(self) -> Iterator[int]:
-        """Yield the indexes in order. If the caller does not `take()` one, the rest of its lane is skipped."""
+        """Yield the indexes of the runnable transition graph synapses in ascending order.
+
+        The caller calls `take()` for each one it runs. Otherwise the remaining synapses with the same job limits are
+        skipped.
+        """
         for place, lane in self._missed:
             heappush(self._lanes.setdefault(lane, []), place)
         self._missed = []
@@ -45,7 +52,7 @@ class ReadyQueue:
                 yield place
 
     def take(self) -> None:
-        """Remove the index that `walk` yielded last."""
+        """Remove from the queue the synapse that the current iteration has just yielded."""
         _, lane = self._here
         places = self._lanes[lane]
         heappop(places)

@@ -26,7 +26,7 @@ class RemoteBatch:
         self._left = 0  # their number at the last check
 
     def expect(self, graph: Transition) -> None:
-        """Start a new batch with the connections that the graph opens."""
+        """Start tracking the remote connections that a new transition probes or starts."""
         self._names.clear()
         self._steps = [action for action in graph.actions.values() if _is_step(action)]
 
@@ -49,13 +49,16 @@ class RemoteBatch:
 
     @property
     def complete(self) -> bool:
-        """Whether a node has connected and no other connection is outstanding."""
+        """Whether at least one remote node has connected and the transition has no more connections to open."""
         return self.waiting and not any(
             not step.confirmed and step.resource_id.lower() not in self._names for step in self._steps
         )
 
     def stuck(self) -> bool:
-        """Return whether the batch has stalled or timed out, and restart its timer."""
+        """Return whether the transition's remaining remote connections have stalled or timed out.
+
+        This also restarts the timer for the next check.
+        """
         before = self._left
         self._check_progress()
         return self.waiting and (self._left >= before or self._ctx.now - self._since >= _LIMIT)

@@ -65,7 +65,10 @@ def _begins_clone(event: Action) -> bool:
 
 
 def _is_interleaved(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
-    """Return whether two clones are interleaved: each start after `event` waits for its local input of `before`."""
+    """Return whether two ordered clones are interleaved, so that each instance waits for its peer on its node.
+
+    `before` is the first clone's "running" synapse. `event` is the action that the second clone's starts follow.
+    """
     if before.actions[0].task != "running":
         return False
     first = {number: graph.actions[number].node for number in before.inputs if number in graph.actions}
@@ -86,7 +89,10 @@ def _index_followers(graph: Transition) -> dict[int, list[int]]:
 
 
 def _iter_descendants(graph: Transition, events: list[int]) -> Iterator[tuple[Synapse, list[int]]]:
-    """Yield each synapse that transitively follows any of `events`, with those events, in one pass over the graph."""
+    """Yield each synapse that depends, even indirectly, on any of the given actions, with those actions' ids.
+
+    This takes a single pass over the transition graph.
+    """
     following = _index_followers(graph)
     missing = [sum(number in graph.actions for number in synapse.inputs) for synapse in graph.synapses]
     marks = {event: 1 << bit for bit, event in enumerate(events)}

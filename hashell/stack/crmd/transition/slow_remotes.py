@@ -30,7 +30,7 @@ _STALL_TIMEOUT = 5.0
 
 @dataclass(frozen=True, slots=True)
 class _Start:
-    """A connection start in flight, whose result is due by the monotonic time `until`."""
+    """A remote connection's pending start action, and the monotonic time by which its result is due."""
 
     action: Action
     key: str
@@ -39,7 +39,7 @@ class _Start:
 
 
 class SlowRemotes:
-    """The connection starts in flight, divided into awaited and late ones."""
+    """Tracks pending starts of remote connections, and which are so slow that the DC no longer waits for them."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
@@ -48,7 +48,7 @@ class SlowRemotes:
         self._recorded: dict[str, str] = {}  # by node name, the key of the last start recorded as pending
 
     def clear(self) -> None:
-        """Forget all starts when this node resigns as DC."""
+        """Forget all pending remote connection starts when this node resigns as DC."""
         self._awaited.clear()
         self._late.clear()
 
@@ -69,7 +69,7 @@ class SlowRemotes:
         return start is not None and start.action is action
 
     def give_up(self) -> bool:
-        """Mark the awaited starts as late if none finished since the last check, and return whether any was marked."""
+        """Stop waiting for pending remote connections if none finished since the last check; return True if so."""
         before = len(self._awaited)
         self._awaited = [start for start in self._awaited if not start.action.confirmed]
         late = self._awaited
@@ -84,7 +84,7 @@ class SlowRemotes:
         return False
 
     def find_repeated_starts(self, graph: Transition) -> list[Action]:
-        """Return the actions of the graph that would repeat a late start."""
+        """Return a transition's starts of remote connections for which an earlier, slow start is still pending."""
         return [action for action in graph.actions.values() if action.connects and action.resource_id in self._late]
 
     def _is_empty(self, name: str) -> bool:
@@ -92,7 +92,10 @@ class SlowRemotes:
         return node is not None and node.unused
 
     def hide(self, cib: etree._Element) -> None:
-        """Show late connections as stopped in the scheduler input, and disable those of empty nodes."""
+        """Show remote connections whose start has stalled as stopped in the scheduler input.
+
+        If the remote node is known to run no resources, its connection also gets `target-role=Stopped`.
+        """
         for name, start in list(self._late.items()):
             histories = list(_histories(cib, name, start.action.node))
             if self._is_over(start, histories):

@@ -111,7 +111,7 @@ class Throttle:
         return self.nodes.get(node.lower(), NodeLoad()).jobs(self.local_limit)
 
     def batch_limit(self, wanted: int, active: int) -> int:
-        """Return the graph's cluster-wide limit `wanted` (0 for none), lowered while nodes are overloaded."""
+        """Return the cluster-wide limit on parallel actions (0 for none), lowered while any node is overloaded."""
         limit = wanted
         for load in self.nodes.values():
             if load.mode in (Mode.HIGH, Mode.EXTREME):

@@ -50,7 +50,10 @@ class CommonToken:
         return CLIENT in self.node.cpg.clients
 
     def effect(self, effect: Effect, now: float) -> None:
-        """Handle a synchronisation or CPG effect. `now` must come from the same clock that drives the node."""
+        """Update the token timeout negotiation on a membership change or a peer's announcement.
+
+        `now` must come from the same clock that drives the ring node.
+        """
         if isinstance(effect, SyncState):
             if effect.running:
                 self._install(now)

@@ -16,7 +16,7 @@ _TIMER = "cfg.shutdown"
 
 
 class Cfg:
-    """The cfg service; `send` multicasts a service message."""
+    """Corosync's cfg service, which handles reload, kill and shutdown requests. `send` multicasts a message."""
 
     service_id = 1
     messages = m.MESSAGES

@@ -1,4 +1,4 @@
-"""cfg's messages on the ring (docs/reference/totem.md 5.7)."""
+"""Wire messages of Corosync's cfg (administration) service (docs/reference/totem.md 5.7)."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Reload(Message):
 
 
 class ChangeKey(Message):
-    """The sender's node changes to a new key: `phase` ACTIVATE, then CLEANUP."""
+    """Announces a step of the sender's authkey rotation: use the new key (ACTIVATE) or drop the old (CLEANUP)."""
 
     ID = 0x10004
     phase: int = at(16, U32)

@@ -108,7 +108,7 @@ class Cmap:
             self._notify(name, TRACK_DELETE, None, old)
 
     def replace_all(self, fresh: Mapping[str, CmapValue], prefixes: tuple[str, ...]) -> None:
-        """Make the keys below `prefixes` exactly `fresh` (a reloaded configuration)."""
+        """Store a reloaded configuration in cmap, and delete the keys under the given prefixes that it lacks."""
         for name in sorted(self.values):
             if name.startswith(prefixes) and name not in fresh:
                 self.drop(name)
@@ -194,11 +194,14 @@ class Cmap:
             del self.tracks[handle]
 
     def announce(self, name: str, new: CmapValue, old: CmapValue) -> None:
-        """Notify trackers of a change in the stats map, whose values are not stored here."""
+        """Notify subscribed clients that a `stats.*` key changed, without storing its value."""
         self._notify(name, TRACK_MODIFY, new, old, "stats.")
 
     def _notify(self, name: str, event: int, new: CmapValue | None, old: CmapValue | None, only: str = "") -> None:
-        """Notify the matching trackers whose tracked name starts with `only`."""
+        """Notify the clients that subscribed to changes of a cmap key.
+
+        `only` limits this to subscriptions whose key name starts with that prefix.
+        """
         for handle, track in self.tracks.items():
             matches = name.startswith(track.name) if track.bits & TRACK_PREFIX else name == track.name
             if matches and track.bits & event and track.name.startswith(only):
@@ -262,5 +265,5 @@ class Cmap:
 
 
 def is_read_only(name: str) -> bool:
-    """Return whether the key is read-only for clients (section 6.4)."""
+    """Return whether a cmap key is read-only for clients (docs/reference/totem.md 6.4)."""
     return name.startswith(READ_ONLY_PREFIXES) or name in READ_ONLY_KEYS

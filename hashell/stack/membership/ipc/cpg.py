@@ -40,7 +40,10 @@ class CpgService(Service):
         self.host.perform(self.node.cpg_disconnect(client, self.host.now()))
 
     def named(self, request: Any) -> str:
-        """Return the request's name in the access table, where joining a daemon's group has its own entry."""
+        """Return the name under which a CPG request's permissions are looked up.
+
+        Joining a cluster daemon's process group has a separate name from other joins.
+        """
         if isinstance(request, cpg.Join) and request.group.rstrip(b"\0").decode(errors="replace") in DAEMONS_GROUPS:
             return "Join a daemon's group"
         return super().named(request)

@@ -19,14 +19,17 @@ MAX_DELAY_SECONDS = 2.0
 
 
 class LockspaceGate:
-    """Sends quorum events in order. Processes without a lockspace, such as the controller, are never delayed."""
+    """Delays quorum events for processes with a DLM lockspace until they have read earlier CPG events.
+
+    Events keep their order. Other processes, such as the controller, are never delayed.
+    """
 
     def __init__(self, cpg: CpgService) -> None:
         self._cpg = cpg
         self._held: dict[Connection, list[bytes]] = {}
 
     def send(self, connection: Connection, event: bytes) -> None:
-        """Send an event now, or as soon as its process has caught up."""
+        """Send a quorum event to a client. If it has a DLM lockspace, first let it read its pending CPG events."""
         if connection in self._held:
             self._held[connection].append(event)
         elif self._has_lockspace(connection.pid):

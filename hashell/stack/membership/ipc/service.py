@@ -67,7 +67,7 @@ class Service:
         """Release the state of a disconnected client."""
 
     def effect(self, effect: Effect) -> None:
-        """Pass an effect of the node on to the clients it concerns."""
+        """Forward an event from the membership state machine to the IPC clients that it concerns."""
 
     def reply(self, connection: Connection, message: Message) -> None:
         connection.respond(message.encode())
@@ -109,7 +109,7 @@ class Service:
             self.refuse(connection, request, refused.code)
 
     def named(self, request: Any) -> str:
-        """Return the request's name in the access table."""
+        """Return the name under which a request's permissions are looked up: by default, its class name."""
         return type(request).__name__
 
     def _is_allowed(self, client: int, request: Any) -> bool:

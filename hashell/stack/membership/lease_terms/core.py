@@ -44,7 +44,7 @@ class Gate(Protocol):
         """
 
     def left_out(self) -> None:
-        """Permanently block the addresses started so far, because this node was excluded."""
+        """Block all started virtual IPs until they are restarted, because the cluster excluded this node."""
 
 
 class RingLease:
@@ -88,7 +88,7 @@ class RingLease:
     # ----------------------------------------------------------------- inputs
 
     def effect(self, effect: Effect, raw: float) -> None:
-        """Update the lease from one of the node's effects, before clients receive it."""
+        """Update the fencing lease from a membership or process group event, before clients receive the event."""
         if isinstance(effect, SyncState):
             if effect.running:
                 self._install(raw)

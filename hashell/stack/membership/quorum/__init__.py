@@ -1,1 +1,1 @@
-"""The quorum view of the membership."""
+"""Corosync's quorum service, which reports the membership and quorum state to clients."""

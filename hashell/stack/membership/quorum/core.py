@@ -1,4 +1,4 @@
-"""The quorum service: the membership as its clients see it, without messages of its own.
+"""The quorum service, which reports membership and quorum to local clients and sends no network messages.
 
 See docs/reference/totem.md 5.8.
 """

@@ -138,7 +138,7 @@ class TotemConfig:
         )
 
     def _reduce_grace(self, usual: float, gained: float) -> float:
-        """Return the grace period `usual` minus the time gained from a shorter token hold, down to its minimum."""
+        """Shorten the grace period for unresponsive nodes by the time saved on token holding, down to a minimum."""
         return max(compute_least_grace(len(self.members)), usual - gained)
 
     @classmethod

@@ -269,7 +269,10 @@ class Totem(Recovery):
             self.gather_enter(14 if recovering else 13)
 
     def _detect_pause(self, now: float) -> bool:
-        """Return whether this process was paused, and if so flush the stale packets (section 1.6)."""
+        """Return whether this process was paused, and if so discard the packets that queued up meanwhile.
+
+        See docs/reference/totem.md 1.6.
+        """
         late = now - self.pause_stamp
         if late <= self.config.token / 2:
             return False
@@ -285,11 +288,11 @@ class Totem(Recovery):
             merge_into(self.leave_list, [join.failed[-1]])
 
     def _process_join(self, join: Join) -> None:
-        """Merge a join message into this node's view (section 1.7, process(join)).
+        """Merge a peer's join message into this node's lists of live and failed nodes.
 
         Unlike in Corosync, a join without new information does not restart gathering. Otherwise three nodes that
         permanently disagree on the failed list would answer each other's joins forever, restarting the consensus timer
-        that should end the dispute.
+        that should end the dispute. See docs/reference/totem.md 1.7.
         """
         self._note_leave(join)
         sender = join.system_from

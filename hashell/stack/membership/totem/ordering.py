@@ -39,7 +39,10 @@ class Ordering(RingState):
         self._active_queue().append(payload)
 
     def want_token(self) -> None:
-        """Ask the representative to release a held token, to send a message (section 1.10, token_hold_cancel)."""
+        """Ask the node that holds an idle ring's token to release it, so that this node can send a message.
+
+        See token_hold_cancel in docs/reference/totem.md 1.10.
+        """
         if self.token_held:
             self.token_held = False
             self._multicast(HoldCancel(self.me, self.ring_id).encode())
@@ -129,10 +132,10 @@ class Ordering(RingState):
     # --------------------------------------------------------------- delivery
 
     def _deliver(self, end: int, skip: bool = False) -> None:
-        """Deliver frames up to sequence number `end`, stopping at the first gap.
+        """Deliver received frames in order up to the given sequence number, stopping at the first gap.
 
         With `skip`, pass over gaps and frames from nodes outside the deliver list, as needed to finish an old ring
-        (section 1.9).
+        (docs/reference/totem.md 1.9).
         """
         while lt(self.high_delivered, end):
             seq = (self.high_delivered + 1) & MASK
@@ -149,7 +152,7 @@ class Ordering(RingState):
             self.upper.deliver(fields[4], data[MCAST_SIZE:])
 
     def _free(self, token_aru: int) -> None:
-        """Forget the frames that every member has (step 5)."""
+        """Free the delivered frames that every ring member has received (docs/reference/totem.md 1.10, step 5)."""
         release = token_aru
         if lt(self.last_aru, release):
             release = self.last_aru
@@ -162,10 +165,10 @@ class Ordering(RingState):
     # ------------------------------------------------------------------ token
 
     def receive_token(self, token: OrfToken) -> None:
-        """Process a regular token, following the steps of section 1.10.
+        """Process the regular Totem token, following the steps in docs/reference/totem.md 1.10.
 
-        As an exception, frames are freed only after the check for an old token, because a token retransmitted by the
-        predecessor carries an aru that not every member has confirmed.
+        As an exception, frames are freed only after the check for an old token, because a retransmitted token carries
+        an all-received-up-to value that not every member has confirmed.
         """
         if self.token_discard:
             return
@@ -247,7 +250,7 @@ class Ordering(RingState):
             self.standstills = 0
 
     def _may_still_progress(self, what: str) -> bool:
-        """Return whether too few rotations have passed since the last progress to rule out a retransmission."""
+        """Return whether a stalled ring may still recover by retransmission, judging by the token rotations so far."""
         return self.rotations - self.rotations_then[what] < self.config.miss_count_const + RETRANSMIT_ROTATIONS
 
     def _note_idle(self, token: OrfToken) -> None:
@@ -352,7 +355,10 @@ class Ordering(RingState):
         return 0
 
     def _account_aru(self, token: OrfToken, last_aru: int) -> bool:
-        """Update the token's all-received-up-to (aru) field (step 12). Return False if this node left the ring."""
+        """Update the token's all-received-up-to (aru) field. Return False if this node left the ring.
+
+        See docs/reference/totem.md 1.10, step 12.
+        """
         if lt(self.aru, token.aru) or token.aru_addr in (self.me, 0):
             token.aru = self.aru
             token.aru_addr = 0 if token.aru == token.seq else self.me

@@ -64,7 +64,7 @@ class PacketError(ValueError):
 
 @dataclass(slots=True)
 class Mcast:
-    """A message on the ring. `payload` is a totempg packet or, encapsulated, a whole mcast of the old ring."""
+    """A Totem multicast packet. It carries packed messages or, in recovery, a packet of the previous ring."""
 
     nodeid: int
     seq: int
@@ -100,7 +100,7 @@ class Mcast:
 
 @dataclass(slots=True)
 class OrfToken:
-    """The regular token."""
+    """The token that circulates in a Totem ring for ordering, reliability and flow control (ORF)."""
 
     nodeid: int
     ring: RingId
@@ -141,7 +141,10 @@ class OrfToken:
 
 @dataclass(slots=True)
 class Join:
-    """memb_join. The LEAVE form has nodeid 0 and the leaver last in `failed`."""
+    """Totem's membership join packet (memb_join).
+
+    A leaving node sends one with node id 0 and itself last in the list of failed nodes.
+    """
 
     nodeid: int
     system_from: int
@@ -244,7 +247,10 @@ Packet = OrfToken | Mcast | MergeDetect | Join | CommitToken | HoldCancel
 
 
 def packet_type(data: bytes) -> int:
-    """Validate a datagram's header as in section 1.1 and return its packet type. Raises PacketError."""
+    """Validate a datagram's Totem header and return its packet type. Raises PacketError.
+
+    See docs/reference/totem.md 1.1.
+    """
     if len(data) < HEADER.size:
         raise PacketError("short", f"a Totem message of {len(data)} bytes is too short")
     if data[0] != 0x70 or data[1] != 0xC0:
@@ -260,7 +266,7 @@ def packet_type(data: bytes) -> int:
 
 
 def guess_sender(data: bytes) -> str:
-    """Guess which software sent a packet with a wrong magic number (section 1.1)."""
+    """Guess which software sent a packet with a wrong magic number (docs/reference/totem.md 1.1)."""
     magic = data[0] | data[1] << 8
     if magic == 0xFFFF:
         return "Corosync 2.2"

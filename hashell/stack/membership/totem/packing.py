@@ -44,7 +44,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def decode_frame(payload: bytes) -> Frame | None:
-    """Decode a totempg packet, or return None if its lengths are inconsistent (section 2.1)."""
+    """Decode a totempg packet, or return None if its lengths are inconsistent (docs/reference/totem.md 2.1)."""
     if len(payload) < HEAD.size:
         return None
     version, kind, fragmented, continuation, count = HEAD.unpack_from(payload)
@@ -168,7 +168,7 @@ class Packer:
         self._bytes = 0
 
     def put(self, group: bytes, message: bytes) -> None:
-        """Queue a message on the active stream."""
+        """Queue a message for sending: in the synchronisation queue while services synchronise, else as normal."""
         data = wrap_group(group, message)
         self._waiting[self.synchronising].append(data)
         self._bytes += len(data)
@@ -178,7 +178,7 @@ class Packer:
         return self._bytes
 
     def frames(self) -> list[bytes]:
-        """Drain the active stream and return its messages packed into frames."""
+        """Empty the send queue in use (synchronisation or normal), and return its messages packed into frames."""
         waiting = self._waiting[self.synchronising]
         if not waiting:
             return []

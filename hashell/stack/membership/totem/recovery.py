@@ -141,7 +141,7 @@ class Recovery(Ordering):
         self.state = State.RECOVERY
 
     def _queue_missing(self, of_old: dict[int, CommitEntry]) -> None:
-        """Queue the messages of the old ring that some member of it lacks (step 5)."""
+        """Queue for retransmission the previous ring's messages that some surviving member has not received."""
         if all(of_old[x].received_flg for x in self.trans_memb_list):
             return
         self.deliver_memb_list = list(self.trans_memb_list)
@@ -237,7 +237,7 @@ class Recovery(Ordering):
         self.seq_unchanged = 0  # a new ring must not start idle: leases are renewed by its first tokens
 
     def _unwrap(self, new_aru: int) -> None:
-        """Take the recovered messages of the old ring into its sort queue."""
+        """Extract the previous ring's messages from the recovery packets, and queue them for ordered delivery."""
         for seq in range(1, new_aru + 1):
             data = self.recovery.get(seq)
             if data is None:

@@ -58,7 +58,7 @@ GATHER_REASONS = {
 
 
 def lt(a: int, b: int) -> bool:
-    """Return whether sequence number `a` precedes `b`, allowing for wraparound (section 1.4)."""
+    """Return whether sequence number `a` precedes `b`, allowing for wraparound (docs/reference/totem.md 1.4)."""
     if a > 0x80000000 or b > 0x80000000:
         return ((a - 0x10000) & MASK) < ((b - 0x10000) & MASK)
     return a < b
@@ -74,7 +74,10 @@ def is_older_ring(a: int, b: int) -> bool:
 
 
 def next_ring(known: Sequence[int]) -> int:
-    """Return a ring number newer than all in `known`: the highest plus four as in Corosync, except at wraparound."""
+    """Return a ring sequence number newer than all the given ones.
+
+    As in Corosync, it is the highest plus four, except at wraparound.
+    """
     for number in sorted(known, reverse=True):
         new = (number + 4) & RING_MASK
         if not any(new == other or is_older_ring(new, other) for other in known):
@@ -131,7 +134,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
 
 
 class RingState:
-    """Totem's state variables (section 1.5), with shared helpers for sending and timers."""
+    """Totem's state variables (docs/reference/totem.md 1.5), with shared helpers for sending and timers."""
 
     def __init__(self, config: TotemConfig, upper: UpperLayer, ring_seq: int, out: list[Effect]) -> None:
         self.config = config
@@ -312,7 +315,7 @@ def minus(a: Sequence[int], b: Sequence[int]) -> list[int]:
 
 
 def merge_into(target: list[int], more: Sequence[int]) -> None:
-    """Append the ids in `more` that `target` lacks, in order, up to the limit of one packet."""
+    """Append node ids to a list in order, skipping duplicates, up to the number that fits in one packet."""
     known = set(target)
     for x in more:
         if x not in known and len(target) < MAX_PROCESSORS:

@@ -73,7 +73,10 @@ def _create_notify_pseudo_op(
 def _build_notification(
     ws: WorkingSet, rsc: Resource, task: str, action: Action | None, complete: Action | None
 ) -> Notification:
-    """Create the notification pseudo-actions that run before `action` and after `complete` (section 15.1)."""
+    """Create the pseudo-actions for the notifications before and after a clone operation.
+
+    See docs/reference/scheduler-actions.md 15.1.
+    """
     note = Notification(task)
     if action is not None:
         note.pre = _create_notify_pseudo_op(ws, rsc, "pre", "notify", task, action.task, action.optional)
@@ -99,7 +102,10 @@ def _build_notification(
 
 
 def create_notifications(ws: WorkingSet, clone: Resource) -> None:
-    """Create the notify operations of all clone instances, once their other actions are final (section 15.2)."""
+    """Create the notify operations of all clone instances, once their other actions are final.
+
+    See docs/reference/scheduler-actions.md 15.2.
+    """
     if not clone.notify:
         return
     table: dict[str, Notification] = clone.scratch.get("notify", {})
@@ -169,7 +175,10 @@ _KEYS = (
 
 
 def _add_keys(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
-    """Build the `notify_*` variables, and make the notification required if any instance performs its task."""
+    """Build the `notify_*` variables that a clone notification passes to the resource agent.
+
+    The notification also becomes required if any instance performs the operation that it announces.
+    """
     for name, labels in _KEYS:
         resources, nodes = _format_notify_lists(note.lists.get(name))
         for label in labels:
@@ -245,7 +254,7 @@ def _notify_start_or_promote(ws: WorkingSet, rsc: Resource, note: Notification) 
 def _notify_one(
     ws: WorkingSet, rsc: Resource, node: Node, op: Action | None, done: Action | None, note: Notification
 ) -> None:
-    """Schedule a notify operation on `node` between the pseudo-actions `op` and `done`."""
+    """Schedule one instance's notify operation between the pseudo-actions that begin and end the notification."""
     if op is None or done is None:
         return
     if node.online and op.runnable:
@@ -275,7 +284,10 @@ def _hold_monitors(rsc: Resource, done: Action) -> None:
 
 
 def notify_after_fencing(ws: WorkingSet, rsc: Resource, stop: Action, fencing: Action) -> None:
-    """Schedule post-stop notifications to the peers of an instance whose node is fenced (section 15.4)."""
+    """Schedule post-stop notifications to the peers of a clone instance whose node is fenced.
+
+    See docs/reference/scheduler-actions.md 15.4.
+    """
     note = _build_notification(ws, rsc, "stop", None, fencing)
     top = rsc.top()
     _collect(note, top, False)

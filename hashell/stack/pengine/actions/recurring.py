@@ -112,7 +112,7 @@ def _cancel_wrong_role(ws: WorkingSet, rsc: Resource, node: Node, op: RecurringO
 
 
 def _create_inactive(ws: WorkingSet, rsc: Resource, target: Node | None, op: RecurringOp) -> None:
-    """Schedule a `role=Stopped` monitor on every node except `target`, and cancel it on `target`."""
+    """Schedule a `role=Stopped` monitor on every node but the resource's assigned one, and cancel it there."""
     for node in ws.nodes:
         if node is target:
             if _running_on(rsc, op, node):

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def assign_resource(
     ws: WorkingSet, rsc: Resource, entry: ScoredNode | None, *, force: bool, stop_if_fail: bool
 ) -> bool:
-    """Assign the resource and its descendants to `entry`, or to no node if None. Return whether anything changed."""
+    """Assign a resource and its descendants to a node, or to none. Return whether anything changed."""
     if rsc.variant != Variant.PRIMITIVE or rsc.children:
         changed = False
         for child in rsc.children:

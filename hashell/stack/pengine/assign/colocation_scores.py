@@ -283,7 +283,10 @@ def _assigned_entry(rsc: Resource) -> ScoredNode | None:
 
 
 def _score_by_primary_role(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
-    """Score an unassigned dependent's nodes by where clone instances will have the primary role (section 8.5)."""
+    """Adjust an unassigned resource's node scores for its colocation with one role of a promotable clone.
+
+    See docs/reference/scheduler-actions.md 8.5.
+    """
     found: list[ScoredNode] = []
     for instance in clone.children:
         entry = _assigned_entry(instance)
@@ -303,9 +306,9 @@ def _score_by_primary_role(dependent: Resource, clone: Resource, coloc: Colocati
 
 
 def _adjust_promotion_priority(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> int:
-    """Adjust the dependent's promotion priority by whether a matching clone instance has the primary role.
+    """Adjust an instance's promotion priority for its colocation with one role of another clone.
 
-    Return the adjustment (section 8.5).
+    Return the adjustment. See docs/reference/scheduler-actions.md 8.5.
     """
     instance = compatible_instance(ws, dependent, clone, coloc.primary_role)
     if instance is not None:

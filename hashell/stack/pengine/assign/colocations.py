@@ -26,7 +26,10 @@ def colocations_as_primary(rsc: Resource) -> list[Colocation]:
 
 
 def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """Add to `items` the colocations of `rsc` that apply to `orig` as dependent, or as primary if not `dependent`."""
+    """Add to a list the colocations that a resource has itself or inherits from a related resource.
+
+    They are taken from `rsc` and apply to `orig`, as the dependent if `dependent` is true and otherwise as the primary.
+    """
     own = rsc.this_with_colocations if dependent else rsc.with_this_colocations
     if rsc.variant == Variant.PRIMITIVE and rsc is not orig:
         insert = insert_by_primary if dependent else insert_by_dependent
@@ -44,9 +47,9 @@ def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: 
 
 
 def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> None:
-    """Merge `added` into the sorted colocation list `items`.
+    """Merge colocations into a sorted colocation list.
 
-    This reproduces a Pacemaker quirk: unless `items` is empty, `added[0]` is inserted `len(added)` times instead.
+    This reproduces a Pacemaker quirk: unless the list is empty, `added[0]` is inserted `len(added)` times instead.
     """
     if not items:
         items.extend(added)
@@ -57,7 +60,10 @@ def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> N
 
 
 def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """Add a group's colocations to `items`. Its first member inherits them as dependent, and its last as primary."""
+    """Collect the colocations that a resource gets from a group.
+
+    The first member inherits those in which the group is the dependent, and the last those in which it is the primary.
+    """
     if not group.children:
         return
     if orig is group or orig is group.children[0 if dependent else -1]:
@@ -73,7 +79,7 @@ def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation]
 
 
 def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Colocation]) -> None:
-    """Apply the group's mandatory colocations directly to `orig` if an earlier member is unmanaged and cannot move."""
+    """Give a group member the group's mandatory colocations if an earlier member is unmanaged and cannot move."""
     for member in group.children:
         if member is orig:
             return
@@ -85,7 +91,7 @@ def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Coloc
 
 
 def _bundle_colocations_apply(bundle: Resource, orig: Resource) -> bool:
-    """Return whether the bundle's colocations apply to `orig`, which is the bundle or a resource inside it."""
+    """Return whether a bundle's colocations apply to the given resource: the bundle itself or a part of it."""
     if orig is bundle or orig.replica_container:
         return True
     child = bundle.bundle.child
@@ -97,7 +103,10 @@ def _bundle_colocations_apply(bundle: Resource, orig: Resource) -> bool:
 
 
 def has_influence(coloc: Colocation, primary: Resource | None = None) -> bool:
-    """Return whether the dependent's preferences may affect the primary's placement (section 4.5)."""
+    """Return whether a colocation lets the dependent's node preferences affect the primary's placement.
+
+    See docs/reference/scheduler-actions.md 4.5.
+    """
     rsc = primary or coloc.primary
     if coloc.dependent.remote_nesting_allowed and not rsc.failed and len(rsc.active_nodes) == 1:
         return False

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 def compatible_instance(
     ws: WorkingSet, rsc: Resource, collective: Resource, role: int = Role.UNKNOWN, current: bool = False
 ) -> Resource | None:
-    """Return the first instance of `collective` with `role` (UNKNOWN matches any) on the same node as `rsc`.
+    """Return the first clone or bundle instance with the given role on the same node as a resource, or None.
 
-    If `rsc` has no single node, try its allowed nodes, best first. Return None if nothing matches.
+    Role UNKNOWN matches any. If the resource has no single node, try its allowed nodes, best first.
     """
     node = single_location(rsc, ACTIVE if current else ASSIGNED)
     if node is not None:

@@ -20,13 +20,16 @@ if TYPE_CHECKING:
 
 
 def parent_entry(instance: Resource, node: Node) -> ScoredNode | None:
-    """Return the node's entry in the allowed nodes of the instance's parent, or None."""
+    """Return the score record that an instance's clone or bundle has for a node, or None if it has none."""
     owner = instance.parent or instance
     return owner.allowed_nodes.get(node.id)
 
 
 def sort_instances(ws: WorkingSet, instances: list[Resource]) -> None:
-    """Sort the instances in place into assignment order (section 7.4)."""
+    """Sort clone instances in place into the order in which they are assigned to nodes.
+
+    See docs/reference/scheduler-actions.md 7.4.
+    """
     instances[:] = merge_sort(instances, instance_comparison(ws))
     ws.assignment_version += 1
 

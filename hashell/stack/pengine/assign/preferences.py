@@ -31,7 +31,7 @@ Table = dict[str, "ScoredNode"]
 def with_preferences(
     ws: WorkingSet, source: Resource, target: Resource, table: Table, coloc: Colocation, flags: int
 ) -> Table:
-    """Return the target's node scores (`table`) merged with the preferences of the colocated `source`."""
+    """Return a resource's node scores merged with those of a colocated resource, weighted by colocation score."""
     result = _propagate(ws, source, target, table, coloc, to_single_precision(coloc.score / INF), flags)
     assert result is not None
     return result
@@ -51,7 +51,10 @@ def _propagate(
     factor: float,
     flags: int,
 ) -> Table | None:
-    """Return `table` merged with the node scores of `source`, weighted by `factor`. Start a new table if it is None."""
+    """Return a node score table with a resource's weighted scores added, following its colocations recursively.
+
+    If `table` is None, start from the resource's own scores.
+    """
     if source.updating_nodes:
         return table
     source.updating_nodes = True
@@ -99,7 +102,7 @@ def _follow_colocations(
 
 
 def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: bool) -> dict[str | None, int]:
-    """Map each value of the colocation's node attribute to the source's best score on available nodes with it.
+    """Return a resource's best score among the available nodes for each value of a colocation's node attribute.
 
     With `by_name`, the keys are node ids instead, which is equivalent when there are no guest nodes.
     """

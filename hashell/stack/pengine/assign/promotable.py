@@ -25,7 +25,10 @@ if TYPE_CHECKING:
 
 
 def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:
-    """Add positive promotion scores to the instances' node scores, once per clone (section 8.1)."""
+    """Add positive promotion scores to the node scores of a clone's instances, once per clone.
+
+    See docs/reference/scheduler-actions.md 8.1.
+    """
     if clone.clone.added_promotion_scores:
         return
     clone.clone.added_promotion_scores = True
@@ -64,7 +67,10 @@ def _promotion_attribute(rsc: Resource, node: Node, name: str) -> str | None:
 
 
 def _anonymous_index(clone: Resource) -> dict[tuple[str, str], tuple[Resource | None, bool]]:
-    """Map (base resource id, node id) to the first instance active there and whether any was probed there."""
+    """Return a cached index of where an anonymous clone's instances are active and where they were probed.
+
+    It maps (resource id without instance number, node id) to (first active instance, whether any was probed).
+    """
     index: dict[tuple[str, str], tuple[Resource | None, bool]] | None = clone.scratch.get("anonymous")
     if index is None:
         index = clone.scratch["anonymous"] = {}
@@ -93,7 +99,10 @@ def _score_applies(rsc: Resource, node: Node) -> bool:
 
 
 def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
-    """Sort the instances by promotion priority and promote the best ones (sections 8.2 to 8.4)."""
+    """Sort a clone's instances by promotion priority and choose the best ones for promotion.
+
+    See docs/reference/scheduler-actions.md 8.2 to 8.4.
+    """
     for entry in clone.allowed_nodes.values():
         entry.count = 0
     for instance in clone.children:

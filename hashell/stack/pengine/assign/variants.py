@@ -35,7 +35,7 @@ _NESTING = 4
 
 
 def assign_any(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Assign a resource of any variant. Return the chosen node's entry, or None if there is no single node."""
+    """Assign a primitive, group, clone or bundle to nodes. Return the chosen node, or None if not exactly one."""
     if rsc.variant == Variant.PRIMITIVE:
         return _assign_primitive(ws, rsc, prefer, stop_if_fail)
     if rsc.variant == Variant.GROUP:
@@ -122,7 +122,10 @@ def _apply_this_with(ws: WorkingSet, rsc: Resource, coloc: Colocation) -> None:
 
 
 def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> None:
-    """Merge a dependent's node preferences into those of the primary being assigned (end of section 4.10)."""
+    """Merge a colocated dependent's node preferences into those of the primary resource being assigned.
+
+    See the end of docs/reference/scheduler-actions.md 4.10.
+    """
     if not has_influence(coloc):
         return
     flags = ACTIVE | (NONNEGATIVE if primary.variant == Variant.CLONE else 0)
@@ -133,7 +136,7 @@ def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> No
 
 
 def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> None:
-    """Assign the resource to its best allowed node (section 6.6)."""
+    """Assign the resource to its best allowed node (docs/reference/scheduler-actions.md 6.6)."""
     most_free = limit_by_utilization(ws, rsc)
     prefer = prefer or most_free
     if not rsc.unassigned:
@@ -151,7 +154,7 @@ def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fai
 
 
 def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> ScoredNode:
-    """Return the current node's entry if it ties with a positive-scoring `chosen`, otherwise `chosen`."""
+    """Return the resource's current node if it ties with the best node at a positive score, else the best node."""
     parent = rsc.parent
     if parent is not None and parent.variant == Variant.CLONE and parent.unique:
         return chosen
@@ -164,7 +167,7 @@ def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> 
 
 
 def _assign_group(ws: WorkingSet, group: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Assign a group's members to nodes, first to last (section 6.7)."""
+    """Assign a group's members to nodes, first to last (docs/reference/scheduler-actions.md 6.7)."""
     if not group.unassigned:
         return group.assigned_node
     if group.assigning:

@@ -83,7 +83,10 @@ def _create(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | Non
 
 
 def _update_runnable(ws: WorkingSet, rsc: Resource, action: Action) -> None:
-    """Update the action's runnable flag from its node's state and quorum (section 10.3)."""
+    """Update whether an action is runnable, from its node's state and quorum.
+
+    See docs/reference/scheduler-actions.md 10.3.
+    """
     if action.flags & Act.PSEUDO:
         return
     node = action.node

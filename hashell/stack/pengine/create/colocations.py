@@ -68,7 +68,7 @@ def new_colocation(
 
 
 def _order_anti_colocated(ws: WorkingSet, first: Resource, first_role: int, then: Resource, then_role: int) -> None:
-    """Order anti-colocated resources so that `first` gives up its role on a node before `then` takes its role there."""
+    """Order two anti-colocated resources so that one gives up its role on a node before the other moves in."""
     lose = {Role.PROMOTED: ("demote",), Role.UNPROMOTED: ("stop", "promote")}.get(first_role, ("stop",))
     gain = {Role.PROMOTED: ("promote",), Role.UNPROMOTED: ("start", "demote")}.get(then_role, ("start",))
     for first_task in lose:

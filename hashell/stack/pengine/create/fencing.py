@@ -21,9 +21,10 @@ if TYPE_CHECKING:
 
 
 def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) -> bool:
-    """Return whether the node can be fenced, or with None, whether fencing is possible in general (section 10.6).
+    """Return whether the node can be fenced or, if no node is given, whether fencing is possible at all.
 
-    `within` holds the guest nodes already being checked: a guest recorded as its own host cannot be fenced.
+    `within` holds the guest nodes already being checked: a guest recorded as its own host cannot be fenced. See
+    docs/reference/scheduler-model.md 10.6.
     """
     if node is not None and node.is_guest():
         if node in within:
@@ -105,7 +106,10 @@ def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
 
 
 def _has_device_changed(ws: WorkingSet, device: Resource, agent: str, node: Node, data: DigestData) -> bool:
-    """Return whether the device's definition changed since it unfenced the node. Add a note for sanitized input."""
+    """Return whether a fence device's definition changed since it unfenced the node.
+
+    For a CIB whose secrets were removed, this may also add a note to the scheduler's output.
+    """
     if data.result == DigestResult.MISMATCH:
         if ws.sanitized:
             wanted = f"{device.id}:{agent}:{data.digest_secure}"
@@ -128,9 +132,10 @@ def unfencing_devices(ws: WorkingSet) -> list[Resource]:
 
 
 def _priority_delay(ws: WorkingSet, node: Node) -> int:
-    """Return the `priority-fencing-delay` for fencing this node, in seconds (section 10.7).
+    """Return the `priority-fencing-delay` for fencing this node, in seconds.
 
-    Only fencing of a highest-priority node is delayed, so that it wins the fencing race in a split cluster.
+    Only fencing of a highest-priority node is delayed, so that it wins the fencing race in a split cluster. See
+    docs/reference/scheduler-model.md 10.7.
     """
     if node.is_pacemaker_remote() or node.online:
         return 0

@@ -15,7 +15,10 @@ Operation = tuple[Resource, str]
 
 
 def relate(first: Action | None, then: Action | None, flags: int) -> bool:
-    """Order `first` before `then`, unless a relation with any of these flags exists. Return whether one was added."""
+    """Order one action before another, and return whether a new ordering was added.
+
+    Nothing is added if the two are already ordered with any of the given flags.
+    """
     if not flags or first is None or then is None:
         return False
     known = first.after_flags.get(then.id, 0)

@@ -54,7 +54,10 @@ def bundle_address(rsc: Resource) -> str | None:
 def operation_digests(
     ws: WorkingSet, rsc: Resource, task: str, interval: int, node: Node, recorded: _Element | None
 ) -> DigestData:
-    """Return an operation's digests (interval in ms). They are cached per node, so only the first `recorded` counts."""
+    """Return the digests of an operation's parameters on a node. The interval is in ms.
+
+    They are cached per node, so the history entry `recorded` is used only on the first call.
+    """
     key = f"{rsc.id}_{task}_{interval}"
     data: DigestData | None = node.digest_cache.get(key)
     if data is None:

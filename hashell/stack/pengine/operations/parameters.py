@@ -15,7 +15,10 @@ if TYPE_CHECKING:
 
 
 def blocks_of(ws: WorkingSet, element: _Element, tag: str) -> list[Block]:
-    """Return the element's attribute sets named `tag`, in order of precedence, cached for the run."""
+    """Return a CIB element's attribute sets with the given XML tag, in order of precedence.
+
+    The result is cached for the scheduler run.
+    """
     cache: dict[tuple[_Element, str], list[Block]] = ws.caches.setdefault("blocks", {})
     key = (element, tag)
     blocks = cache.get(key)

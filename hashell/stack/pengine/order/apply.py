@@ -31,7 +31,10 @@ def apply_orderings(ws: WorkingSet) -> None:
 
 
 def _by_task(rsc: Resource, key: str | None) -> list[Action]:
-    """Return the resource's actions with this key, falling back to those with the same task and interval."""
+    """Return a resource's actions that match an operation key, such as `web_start_0`.
+
+    If none does and the key names another resource, match only its task and interval.
+    """
     if key is None:
         return []
     found = find_actions(rsc, key)

@@ -49,7 +49,10 @@ def belongs_in_graph(action: Action) -> bool:
 
 
 def should_list_input(action: Action, relation: Relation) -> bool:
-    """Return whether the graph should list this input of the action. Disable a relation that cannot apply."""
+    """Return whether the transition graph should list a preceding action as a prerequisite of this one.
+
+    As a side effect, an ordering between the two that cannot apply is disabled.
+    """
     first, flags = relation.action, relation.flags
     if relation.graphed:
         return True
@@ -105,7 +108,10 @@ def _listed_on_same_node_or_target(action: Action, relation: Relation) -> bool:
 
 
 def makes_loop(init: Action, action: Action, relation: Relation) -> bool:
-    """Return whether adding this input to the graph would create a cycle through `init`."""
+    """Return whether adding an ordering to the transition graph would create a dependency cycle.
+
+    Only cycles through `init`, the action at which the search began, count.
+    """
     first = relation.action
     if first.flags & Act.DETECT_LOOP:
         return False

@@ -69,9 +69,10 @@ def _add_start_orderings(probe: Action, relation: Relation) -> None:
 
 
 def _leading_to_restarts(ws: WorkingSet) -> set[int]:
-    """Return the ids of actions that lead to a probe, or to a start or promote with a matching stop or demote.
+    """Return the ids of all actions that are ordered, directly or not, before a probe or a restart.
 
-    This linear backward pass saves each probe from traversing all of its successors.
+    A restart is a start or promote with a matching stop or demote. This linear backward pass saves each probe from
+    traversing all of its successors.
     """
     leading: set[int] = set()
     pending: list[Action] = []
@@ -92,7 +93,7 @@ def _leading_to_restarts(ws: WorkingSet) -> set[int]:
 
 
 def _find_restart_stops(ws: WorkingSet, rsc: Resource, after: Action, leading: set[int]) -> list[Action]:
-    """Return other resources' stops and demotes that belong to restarts which the probe of `rsc` may cause."""
+    """Return the stop and demote actions of other resources that may restart because of a probe's result."""
     found: list[Action] = []
     seen = {after.id}
     pending = [_follow_restarts(ws, rsc, after, found)]
@@ -107,7 +108,10 @@ def _find_restart_stops(ws: WorkingSet, rsc: Resource, after: Action, leading: s
 
 
 def _follow_restarts(ws: WorkingSet, rsc: Resource, after: Action, found: list[Action]) -> Iterator[Action]:
-    """Add the stops or demotes that match the action `after` to `found`, then yield the actions that it implies."""
+    """Visit one action in the search for restarts that a probe may cause, and yield the actions to visit next.
+
+    If the action starts or promotes another primitive, the matching stops or demotes are appended to `found`.
+    """
     interleave = False
     compatible: Resource | None = None
     if after.rsc is not None:

@@ -101,7 +101,10 @@ def _ordering_node(action: Action) -> Node | None:
 
 
 def _apply_input(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> int:
-    """Apply one input relation to `then`. Return `changed` with its FIRST and THEN bits updated."""
+    """Update the flags of an action and one of its predecessors according to the ordering between them.
+
+    Return the bit mask `changed`, updated to show whether the predecessor (FIRST) or the action (THEN) changed.
+    """
     first = relation.action
     first_node, then_node = _ordering_node(first), _ordering_node(then)
     if (
@@ -156,7 +159,10 @@ def completion_for_ordering(action: Action) -> Action:
 
 
 def _apply(ws: WorkingSet, first: Action, then: Action, first_flags: int, then_flags: int, relation: Relation) -> int:
-    """Apply all of a relation's flags (section 12.3). Return FIRST | THEN bits for the actions that changed."""
+    """Update the flags of two ordered actions, and return a bit mask of those that changed (FIRST, THEN).
+
+    See docs/reference/scheduler-actions.md 12.3.
+    """
     node = then.node
     if relation.flags & Rel.FIRST_IMPLIES_SAME_NODE_THEN:
         relation.flags = relation.flags & ~Rel.FIRST_IMPLIES_SAME_NODE_THEN | Rel.FIRST_IMPLIES_THEN
@@ -217,7 +223,10 @@ def _then_implies_first(ws: WorkingSet, first: Action, then: Action, node: Node 
 def _apply_to_singleton(
     ws: WorkingSet, first: Action, then: Action, node: Node | None, first_flags: int, flags: int
 ) -> int:
-    """Apply a relation whose `then` action has no resource. Return FIRST | THEN bits for the actions that changed."""
+    """Update the flags of two ordered actions when the later one belongs to no resource.
+
+    Return a bit mask of the actions that changed (FIRST, THEN).
+    """
     changed = 0
     if flags & Rel.FIRST_IMPLIES_THEN and not first_flags & Act.OPTIONAL and then.flags & Act.OPTIONAL:
         then.flags &= ~Act.OPTIONAL
@@ -238,7 +247,10 @@ def _apply_to_singleton(
 def _update_variant(
     ws: WorkingSet, rsc: Resource, first: Action, then: Action, node: Node | None, first_flags: int, kind: int
 ) -> int:
-    """Apply one relation kind to `rsc` and its members (section 12.4). Return FIRST | THEN change bits."""
+    """Apply one type of ordering to a resource's action and to those of its group members or instances.
+
+    Return a bit mask of the actions that changed (FIRST, THEN). See docs/reference/scheduler-actions.md 12.4.
+    """
     if rsc.variant in _COLLECTIVE and _can_interleave(first, then):
         return _update_interleaved(ws, first, then, node, kind)
     changed = apply_effect(ws.ledger, first, then, first_flags, kind)

@@ -1,4 +1,7 @@
-"""The effect of a single relation on the flags of its two actions (docs/reference/scheduler-actions.md 12.4)."""
+"""How an ordering between two actions changes whether they are required, runnable or migratable.
+
+See docs/reference/scheduler-actions.md 12.4.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,10 @@ _LOST = {Act.RUNNABLE: "unrunnable", Act.OPTIONAL: "required", Act.MIGRATABLE: "
 
 
 def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags: int, kind: int) -> int:
-    """Apply one relation kind to two actions. Return FIRST | THEN bits for the actions that changed.
+    """Update two actions' flags for one type of ordering, such as "an unrunnable action blocks the next".
 
-    `first_flags` are the effective flags of `first` on the relevant node.
+    Return a bit mask of the actions that changed (FIRST, THEN). `first_flags` are the earlier action's effective flags
+    on the relevant node.
     """
     then_before, first_before = then.flags, first.flags
     if kind == Rel.UNRUNNABLE_FIRST_BLOCKS:
@@ -44,7 +48,10 @@ def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags
 
 
 def _clear(ledger: Ledger | None, action: Action, flag: int, cause: Action) -> None:
-    """Clear an action flag. If `cause` belongs to another resource, record it as the reason unless one is set."""
+    """Clear a flag on an action, and record which other action caused that.
+
+    The cause becomes the displayed reason if it belongs to another resource and no reason is set yet.
+    """
     if action.flags & flag:
         action.flags &= ~flag
         if ledger is not None:

@@ -43,13 +43,16 @@ __all__ = [
 
 
 def effective_now(cib: _Element, now: DateTime) -> DateTime:
-    """Return a saved input's `execution-date` (given in epoch seconds), or `now` if it has none."""
+    """Return the time at which to evaluate a CIB: its `execution-date` (epoch seconds) if set, otherwise `now`."""
     value, _ = scan_integer(cib.get("execution-date"))
     return now if value is None else from_epoch(value, now.host_offset)
 
 
 def unpack_cluster(ws: WorkingSet) -> None:
-    """Parse the CIB's options, nodes, resources and status into the working set (section 0, step 2)."""
+    """Parse the CIB's options, nodes, resources and status into the scheduler's working set.
+
+    See docs/reference/scheduler-model.md 0, step 2.
+    """
     ws.unpacked = True
     version = ws.cib.get("crm_feature_set")
     if version is not None and compare_versions(version, NEWEST) > 0:

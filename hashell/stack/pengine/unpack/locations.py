@@ -22,9 +22,9 @@ def resource_location(
     cause: str = "",
     id: str = "",
 ) -> None:
-    """Add `score` for the resource and its descendants on `node`, or on all nodes if None.
+    """Add to the placement score of a resource and its descendants on one node, or on all if `node` is None.
 
-    `cause` (a ledger kind) and `id` (a CIB element id) are recorded in the ledger.
+    The kind of cause and the id of the responsible CIB element are recorded, to explain the placement later.
     """
     if ws.ledger is not None and score:
         ws.ledger.add(cause, rsc, node, score, id)

@@ -85,9 +85,10 @@ def _unpack_node_state(ws: WorkingSet, state: _Element) -> None:
 
 
 def _is_duplicate_state(node: Node, state: _Element) -> bool:
-    """Return whether `state` has the node's name but a different id, while an entry with the right id exists.
+    """Return whether a `node_state` entry is a stale duplicate, with the node's name but a different id.
 
-    The controller only updates the entry with the right id, so the duplicate could hide the loss of the node.
+    An entry with the right id must exist too. The controller updates only that one, so the duplicate could hide the
+    loss of the node.
     """
     own = node.id.lower()
     if (state.get("id") or "").lower() == own:
@@ -233,7 +234,11 @@ def _determine_remote_online_status(node: Node) -> None:
 
 
 def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
-    """Unpack the history of each node that is ready, or with `fence`, all remaining. Return whether there were any."""
+    """Make one pass over the nodes to parse their operation histories, and return whether any was parsed.
+
+    Nodes that are not ready, such as remote nodes whose connection state is unknown, are skipped unless `fence` is
+    true.
+    """
     unpacked = False
     for state in status.iterchildren("node_state"):
         id, name = state.get("id"), state.get("uname")
@@ -257,7 +262,10 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
 
 
 def _is_history_ready(ws: WorkingSet, node: Node) -> bool:
-    """Return whether the node's history can be unpacked before the final pass. Remote nodes await their connection."""
+    """Return whether enough is known about a node's state to parse its operation history now.
+
+    A remote node must wait for the state of its connection resource. The final pass skips this check.
+    """
     connection = node.remote
     if node.is_guest():
         assert connection is not None and connection.launcher is not None

@@ -16,7 +16,7 @@ Permit = Callable[[str, Sequence[Place]], Awaitable[bool]]
 
 
 class Gate:
-    """Authorizes requests to the daemon named `daemon` in the access table. `node()` returns the local node's name."""
+    """Authorizes client requests to one daemon. The callback `node()` returns the local node's name."""
 
     def __init__(self, daemon: str, permit: Permit | None = None, node: Callable[[], str] = lambda: "") -> None:
         self._daemon = daemon
@@ -24,13 +24,17 @@ class Gate:
         self._node = node
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:
-        """Strip daemon-only attributes from a request and return the table's verdict. ASK requires an ACL check."""
+        """Decide from the static permission table whether a client may send a request.
+
+        The result ASK means that the CIB's ACLs must be checked too. Attributes that only daemons may set are removed
+        from the request.
+        """
         access.strip_daemon_attributes(self._daemon, element)
         known = find_access_entry(self._daemon, access.classify_request(self._daemon, element))
         return access.decide_access(known, privileged=privileged)
 
     async def ask(self, user: str, element: etree._Element) -> Verdict:
-        """Check the CIB's ACLs for a request whose verdict was ASK, and return GRANTED or DENIED."""
+        """Check a request that needs ACL approval against the CIB's ACLs, and return GRANTED or DENIED."""
         wanted = access.list_affected_paths(self._daemon, element, self._node())
         allowed = not wanted or (self._permit is not None and await self._permit(user, wanted))
         return Verdict.GRANTED if allowed else Verdict.DENIED

@@ -1,4 +1,4 @@
-"""The access table: the permission required for each request of each daemon. `verdicts.py` evaluates it."""
+"""The table of permissions required for each request to each daemon."""
 
 from __future__ import annotations
 

@@ -70,7 +70,10 @@ _CLIENT_ATTRIBUTES = {
 
 
 def decide_access(line: AccessEntry | None, *, privileged: bool, admitted: bool = False) -> Verdict:
-    """Return the verdict for a table entry, without consulting ACLs. `privileged` means root or the cluster user."""
+    """Return whether a request is granted, refused or needs an ACL check, given its permission table entry.
+
+    `privileged` means that the client is root or the cluster user.
+    """
     if line is None:
         return Verdict.UNKNOWN
     if line.who is AllowedUsers.DAEMONS:
@@ -81,7 +84,7 @@ def decide_access(line: AccessEntry | None, *, privileged: bool, admitted: bool 
 
 
 def classify_request(service: str, element: etree._Element) -> str:
-    """Return the access table's name for a request to one of Pacemaker's daemons."""
+    """Return the key under which a request to a Pacemaker daemon is listed in the permission table."""
     get = element.get
     if service == "cib":
         return get("cib_op") or ""
@@ -160,7 +163,10 @@ def _history_path(node: str | None, resource: str | None) -> Place:
 
 
 def _node_entry_path(element: etree._Element, *names: str) -> Place:
-    """Return the CIB path of the node entry identified by the first non-empty attribute in `names`."""
+    """Return the CIB path of the `<node>` entry that a request refers to.
+
+    `names` lists the request attributes that may identify the node; the first non-empty one is used.
+    """
     name = next((name for name in names if element.get(name)), names[0])
     step = Step("node", "id" if name.endswith("id") else "uname", element.get(name) or None)
     return Step("configuration"), Step("nodes"), step

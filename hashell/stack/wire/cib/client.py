@@ -272,6 +272,9 @@ class CibClient:
 
 
 def _targets_newer_version(patch: etree._Element, version: CibVersion) -> bool:
-    """Return whether the patch's target is newer than `version`, which indicates a missed update, not a duplicate."""
+    """Return whether a CIB patch produces a version newer than the given one.
+
+    For a patch that does not apply, this distinguishes a missed update from a duplicate.
+    """
     target = patch.find("version/target")
     return target is not None and CibVersion.of(target) > version

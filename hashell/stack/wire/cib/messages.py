@@ -150,9 +150,9 @@ def notification(request: etree._Element, rc: int, patch: etree._Element) -> etr
 
 
 def version_only_patch(patch: etree._Element) -> etree._Element:
-    """Return an empty patch that reveals only the target version of `patch`.
+    """Return a CIB patch with all changes removed, so that it reveals only the resulting version.
 
-    Its source equals that target, so it applies to no older CIB and makes subscribers reload.
+    Its source version equals its target version, so it applies to no older CIB and makes subscribers reload.
     """
     element = etree.Element(patch.tag, format=patch.get("format", "2"))
     version = etree.SubElement(element, "version")
@@ -199,7 +199,10 @@ def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> e
 
 
 def announcement(number: str, to: str | None) -> etree._Element:
-    """Build the announcement that a CIB copy will follow, for one peer or all. Peers without support see a no-op."""
+    """Build the message that notifies one peer, or all, that a full copy of the CIB will follow.
+
+    Peers that do not know this message treat it as a no-op.
+    """
     element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: number})
     if to is not None:
         element.set(COPY_FOR, to)
@@ -217,12 +220,15 @@ def resync_request(node: str) -> etree._Element:
 
 
 def ping(number: int) -> etree._Element:
-    """Build the primary's request for every peer's CIB digest."""
+    """Build the primary CIB manager's request for every peer's CIB digest."""
     return etree.Element("ping", t="cib", cib_op="ping", cib_ping_id=str(number), crm_feature_set=FEATURE_SET)
 
 
 def greeting(version: CibVersion) -> etree._Element:
-    """Build a greeting that announces the local CIB version to a new peer. Peers without support see a ping."""
+    """Build the message that announces the local CIB version to a new peer.
+
+    Peers that do not know this message treat it as a ping.
+    """
     element = with_version(ping(int(GREETING)), version)
     element.set(KNOWS_TERMS, "true")
     return element
@@ -237,7 +243,10 @@ def ping_response(number: str | None, digest: str, cib: etree._Element) -> etree
 
 
 def upgrade_command(request: etree._Element, origin: str) -> etree._Element:
-    """Build the primary's schema upgrade command. With `cib_upgrade_rc` added, it is a refusal to the origin."""
+    """Build the primary CIB manager's command to upgrade the CIB schema.
+
+    With `cib_upgrade_rc` added, the same message notifies the requesting node that the upgrade was refused.
+    """
     element = etree.Element("cib_process_upgrade_server", t="cib", cib_op="cib_upgrade")
     element.set("cib_delegated_from", origin)
     for name in ("cib_clientid", "cib_callopt", "cib_callid"):

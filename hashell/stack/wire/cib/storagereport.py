@@ -1,4 +1,7 @@
-"""A CIB manager's report on its disk. Pacemaker and older hashell releases answer the query with "not found"."""
+"""A CIB manager's report of failed disk writes and discarded configurations.
+
+Pacemaker and older hashell releases answer the query for it with "not found".
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ XPATH = f"/{TAG}"
 
 @dataclass(frozen=True, slots=True)
 class StorageReport:
-    """Whether a node can store its CIB, and which of its configurations lost a merge."""
+    """A node's last CIB write error, and the files of configurations it discarded in favour of a peer's."""
 
     node: str
     error: str = ""  #: why the last write failed; "" if it succeeded

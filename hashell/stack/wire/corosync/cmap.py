@@ -126,7 +126,10 @@ class GetReply(Response):
 
     @classmethod
     def to(cls, request: Get, kind: int, value: bytes) -> GetReply:
-        """Build the reply to `request`: only type and size for a zero buffer, or an error if it is too small."""
+        """Build the reply to a cmap Get request, according to the size of the client's buffer.
+
+        For size zero, the reply has only the value's type and length. A buffer that is too small gets an error.
+        """
         if not request.length:
             return cls(len(value), kind)
         if request.length < len(value):

@@ -105,7 +105,7 @@ class Text(Kind):
 
 
 class Record(Kind):
-    """Consecutive fields that decode to one tuple, built by `make`."""
+    """A binary format for consecutive message fields that decode to one tuple."""
 
     def __init__(self, make: Callable[..., Any], *kinds: Kind) -> None:
         super().__init__("".join(kind.format for kind in kinds))
@@ -119,7 +119,7 @@ class Record(Kind):
 
 
 class Slots(Kind):
-    """A fixed-size array of `room` values. If `counted`, it is preceded by the number in use."""
+    """A binary format for a fixed-capacity array, optionally preceded by the number of entries in use."""
 
     def __init__(self, kind: Kind, room: int, counted: bool = True) -> None:
         super().__init__("I4x" * counted + f"{room * kind.size}s")
@@ -194,10 +194,11 @@ def at(offset: int, kind: Kind, **options: Any) -> Any:
 
 @dataclass_transform(frozen_default=True, field_specifiers=(at,))
 class Message:
-    """The base class of binary messages. Each subclass is a dataclass whose fields declare their offsets.
+    """The base class of Corosync IPC messages. Each subclass is a dataclass whose fields declare their offsets.
 
     The fixed part ends after the last field, padded to a multiple of eight bytes, and variable-length data follows.
-    With PACKED, that data comes directly after the last field, but the total length is the same (section 4.1).
+    With PACKED, that data comes directly after the last field, but the total length is the same (docs/reference/ipc.md
+    4.1).
     """
 
     ID: ClassVar[int]
@@ -324,7 +325,10 @@ def message_id(data: bytes) -> int:
 
 
 def plain_response(ident: int, error: int = CsError.OK) -> bytes:
-    """Encode a header-only response. Id 0 answers a request that no service function handles (section 4.1)."""
+    """Encode a Corosync IPC response that consists of only a header.
+
+    Message id 0 answers a request that the service has no handler for (docs/reference/ipc.md 4.1).
+    """
     return struct.pack("=i4xi4xi4x", ident, _RESPONSE_HEADER, error)
 
 

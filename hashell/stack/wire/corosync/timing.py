@@ -1,4 +1,4 @@
-"""A cmap client that keeps the membership timeouts current."""
+"""A cmap client that tracks changes to the membership protocol's timeouts."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODI
 
 
 class TimingTracker:
-    """Follows the timeouts of Corosync or the bundled ring across reloads."""
+    """Tracks the timeouts of Corosync or hashell's own membership daemon across configuration reloads."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings

@@ -108,7 +108,7 @@ class IpcClient:
 
     `on_event(bytes)` receives every event, and `on_lost()` is called once if the server disconnects. `max_message` is
     the requested buffer size in bytes. `flow_control_max` is the highest flow control value that pauses requests
-    (section 1.4); unsent messages are queued in order.
+    (docs/reference/ipc.md 1.4); unsent messages are queued in order.
 
     `wish` is the connection type to request from a hashell server: SOCKET responses wake the event loop, whereas SHM
     responses must be polled. `servers` are the user ids trusted to run the server, by default root and the current
@@ -161,9 +161,9 @@ class IpcClient:
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
         """Connect, retrying for `wait` seconds while the server is absent or not ready.
 
-        Raises IpcError, specifically StrangerError if an untrusted process holds the name. Raises TimeoutError if the
-        handshake takes more than `patience` seconds. Without that limit a hung server blocks the call indefinitely,
-        because the kernel still accepts connections for it.
+        Raises IpcError, specifically UntrustedServerError if an untrusted process holds the socket name. Raises
+        TimeoutError if the handshake takes more than `patience` seconds. Without that limit a hung server blocks the
+        call indefinitely, because the kernel still accepts connections for it.
         """
         loop = asyncio.get_running_loop()
         deadline = loop.time() + wait
@@ -375,9 +375,9 @@ class IpcClient:
         return waiter.result()
 
     def _schedule_discarding(self) -> None:
-        """Keep the response ring empty after an abandoned request, until a later request is answered.
+        """Keep discarding responses to an abandoned request until a later request is answered.
 
-        Pacemaker 3.0.1 serves no other client while the next part of a response does not fit into the ring.
+        Pacemaker 3.0.1 serves no other client while the next part of a response does not fit into the ring buffer.
         """
         self._stop_discarding()
         if isinstance(self._transport, _ShmTransport):

@@ -46,7 +46,10 @@ def shared_ipc_dir() -> str:
 
 
 def fallback_ipc_dir(settings: NodeSettings, *, root: bool | None = None) -> Path:
-    """Return the fallback for a full shared directory. Root and the cluster user have separate ones."""
+    """Return the directory for IPC connection files when the default one is full.
+
+    Root and the cluster user have separate directories.
+    """
     return settings.run_dir if (os.geteuid() == 0 if root is None else root) else settings.run_dir / "ipc"
 
 

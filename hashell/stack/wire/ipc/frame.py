@@ -63,9 +63,9 @@ class Handshake:
 
 
 def abstract_address(name: str) -> bytes:
-    """Return the abstract socket address of `name`, padded to full length as libqb does (section 1.1).
+    """Return the abstract socket address for a name, padded to full length as libqb does.
 
-    The padding is part of the address. Raises ValueError if the name exceeds 107 bytes.
+    The padding is part of the address (docs/reference/ipc.md 1.1). Raises ValueError if the name exceeds 107 bytes.
     """
     raw = name.encode()
     if len(raw) > _SUN_PATH - 1:
@@ -74,7 +74,10 @@ def abstract_address(name: str) -> bytes:
 
 
 def encode_connect_request(max_message: int, wish: int | None = SOCKET) -> bytes:
-    """Encode a client's connection request (section 1.3, step 1). `wish` is the preferred connection type."""
+    """Encode a client's libqb connection request, including its preferred connection type.
+
+    See docs/reference/ipc.md 1.3, step 1.
+    """
     request = CONNECT_REQUEST.pack(AUTHENTICATE, CONNECT_REQUEST.size, max_message)
     return request if wish is None else request[:_PADDING] + (_WISH | wish).to_bytes(4, sys.byteorder)
 
@@ -91,7 +94,7 @@ def decode_connect_request(data: bytes) -> tuple[int, int | None]:
 
 
 def encode_handshake(answer: Handshake) -> bytes:
-    """Encode the server's 12328-byte reply to a connection request (section 1.3, step 4)."""
+    """Encode the server's 12328-byte reply to a connection request (docs/reference/ipc.md 1.3, step 4)."""
     return CONNECT_RESPONSE.pack(
         AUTHENTICATE,
         CONNECT_RESPONSE.size,

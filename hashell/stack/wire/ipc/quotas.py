@@ -62,7 +62,10 @@ class Account:
         return self.allowance.connections is None or self.connections < self.allowance.connections
 
     def buffer(self, wanted: int, least: int) -> int:
-        """Return a new connection's buffer size: `wanted` bytes if the quota allows, otherwise at most `least`."""
+        """Return the buffer size, in bytes, to grant a new connection.
+
+        A requested size that would exceed the user's quota is capped at the minimum size, `least`.
+        """
         if self.allowance.buffers is None or self.buffers + wanted <= self.allowance.buffers:
             return wanted
         return min(wanted, least)
@@ -70,7 +73,10 @@ class Account:
     # -- messages that wait -------------------------------------------------------------------------------
 
     def waits(self, queue: ClientQueue, size: int) -> None:
-        """Add `size` bytes, possibly negative, to `queue`. Over quota, disconnect the client with the most queued."""
+        """Record a change in the number of bytes queued for one of the user's clients.
+
+        If an increase exceeds the user's quota, disconnect the client with the largest backlog.
+        """
         self._total += size
         left = self._waiting.get(queue, 0) + size
         if left:
@@ -109,7 +115,7 @@ class Account:
 
 
 class UserQuotas:
-    """The quota accounts of a daemon's users. `hosts` are the privileged user ids."""
+    """Tracks each user's resource usage in a daemon. The user ids in `hosts` get the privileged limits."""
 
     def __init__(
         self, hosts: Iterable[int], guest: QuotaLimits = UNPRIVILEGED_LIMITS, host: QuotaLimits = PRIVILEGED_LIMITS

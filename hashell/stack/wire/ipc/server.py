@@ -80,7 +80,10 @@ class Connection:
         return bool(self.backlog) or any(fcntl.ioctl(self._end.event_fd, termios.TIOCOUTQ, bytes(4)))
 
     def set_flow_control(self, value: int) -> None:
-        """Ask the client to hold its requests: 0 off, 1 or 2 as in section 1.4."""
+        """Set the libqb flow control level: 0 lets the client send, and 1 or 2 asks it to pause its requests.
+
+        See docs/reference/ipc.md 1.4.
+        """
         if self._end and not self.closed:
             try:
                 self._end.set_flow_control(value)
@@ -97,11 +100,14 @@ class Connection:
         self._server._drop(self, "closed by the server")
 
     def keep(self) -> None:
-        """Keep the connection alive until `let_go`, even if the client disconnects, while a request is in progress."""
+        """Defer closing the connection while a request is in progress, even if the client disconnects.
+
+        Pair each call with `let_go()`.
+        """
         self._kept += 1
 
     def let_go(self) -> None:
-        """Release one `keep`, and finish closing if the client has disconnected."""
+        """Release a hold on the connection taken by `keep()`, and finish closing it if the client has left."""
         self._kept -= 1
         if self._parted and not self.closed:
             self._drain_and_close()

@@ -185,7 +185,10 @@ class ServerRing:
 
 
 class RingSendQueue(SendQueue):
-    """A send queue for one ring buffer. For events, pass the `setup` socket, which gets one wake-up byte each."""
+    """A queue of messages waiting to be written to a shared-memory ring buffer.
+
+    For the event channel, pass the connection's setup socket, which gets one wake-up byte per message.
+    """
 
     def __init__(self, ring: ServerRing, give_up: Callable[[str], None], setup: socket.socket | None = None) -> None:
         super().__init__(give_up)

@@ -86,7 +86,7 @@ def registration(name: str) -> etree._Element:
 
 
 def command(op: str, options: int, tag: str, **attributes: str) -> tuple[etree._Element, etree._Element]:
-    """Build a request, and return it together with its data element, which is named `tag`."""
+    """Build an executor request, and return its root element and the nested element for its arguments."""
     request = etree.Element("lrmd_command", t="lrmd", lrmd_op=op)
     request.set("lrmd_timeout", "0")
     request.set("lrmd_callopt", str(options))

@@ -1,7 +1,7 @@
-"""Detection of the message format that the local Pacemaker daemons use (docs/reference/ipc.md 2.1).
+"""Detection of which of Pacemaker's two IPC header formats the local daemons use.
 
-The handshake does not reveal the format, and a daemon misreads the flags of the other one. However, a short request
-without flags means the same in both. The probe is such a request, and the header of the reply shows the format.
+The handshake does not reveal the format, and a daemon misreads flags sent in the wrong one. A short request without
+flags means the same in both, so one is sent and the reply's header is examined. See docs/reference/ipc.md 2.1.
 """
 
 from __future__ import annotations
@@ -41,7 +41,10 @@ async def detect_format(settings: NodeSettings, service: str) -> Format:
 
 
 async def _probe(settings: NodeSettings, service: str) -> Format:
-    """Send the probe on a separate connection, because a daemon names a client after its first request."""
+    """Send a Pacemaker daemon a test request, and return the header format of its reply.
+
+    A separate connection is used, because a daemon names a client after its first request.
+    """
     replies: asyncio.Queue[bytes | None] = asyncio.Queue()
     client = IpcClient(
         settings.ipc_name(service),

@@ -68,7 +68,7 @@ def make_reference(task: str, sys_from: str, now: float, counter: int) -> str:
 def reply(
     to: etree._Element, data: etree._Element | None = None, *, origin: str = "hashell", version: str = FEATURE_SET
 ) -> etree._Element:
-    """Build the response to the request `to`, with the same task and reference and the direction reversed."""
+    """Build the response to a request, with the same task and reference, and sender and recipient swapped."""
     return Envelope(
         task=to.get("crm_task") or "",
         reference=to.get("reference") or "",

@@ -37,7 +37,7 @@ _BZ2_LEVEL = 1
 
 
 class Format(enum.Enum):
-    """The two incompatible header layouts. Both have 40 bytes and version number 1."""
+    """Pacemaker's two incompatible IPC header layouts. Both have 40 bytes and version number 1."""
 
     LEGACY = enum.auto()  #: up to Pacemaker 3.0.0: HEADER, and long messages are compressed
     MULTIPART = enum.auto()  #: since Pacemaker 3.0.1: MULTIPART_HEADER, and long messages are split
@@ -70,7 +70,10 @@ class Frame:
 
 
 def encode(ident: int, flags: int, text: bytes, limit: int = DEFAULT_BUFFER) -> bytes:
-    """Encode a message in the legacy format, compressed when header and text with its NUL reach `limit` bytes."""
+    """Encode an IPC message in the format used before Pacemaker 3.0.1.
+
+    It is compressed if its size, including the header and final NUL, reaches `limit` bytes.
+    """
     return SharedPayload(text, limit).frame(ident, flags)
 
 

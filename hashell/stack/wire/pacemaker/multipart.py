@@ -38,7 +38,10 @@ def _encode_part(ident: int, flags: int, number: int, text: bytes) -> bytes:
 
 
 class Reassembler:
-    """Turns what arrives on one channel, in either format, into complete messages of at most `limits.size` bytes."""
+    """Reassembles the parts received on one IPC channel into messages of at most `limits.size` bytes.
+
+    Both of Pacemaker's header formats are accepted.
+    """
 
     def __init__(self, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> None:
         self._limits = limits
@@ -53,7 +56,7 @@ class Reassembler:
         return len(self._text)
 
     def feed(self, message: bytes) -> Frame | None:
-        """Return the message that this one completes, or None if more parts must follow.
+        """Add a received part, and return the complete message, or None if more parts must follow.
 
         Raises FrameError for an invalid message and then skips its remaining parts, so that it is answered only once.
         """

@@ -85,7 +85,7 @@ class _RequestBuffer:
         self._update_account()
 
     def give_up(self, reason: str) -> None:
-        """Disconnect the client because its user has exceeded the allowance."""
+        """Disconnect the client because its user has exceeded the memory quota."""
         self._connection.warn(f"disconnected during a multipart request: {reason}")
         self._connection.close()
 
@@ -144,13 +144,19 @@ class Client:
                 self._connection.respond(part)
 
     def event(self, element: etree._Element | str, *, notification: bool = False) -> None:
-        """Send on the event channel; `notification` marks a broadcast of the CIB manager (section 2.2)."""
+        """Send the client an asynchronous event.
+
+        Set `notification` for a broadcast from the CIB manager (docs/reference/ipc.md 2.2).
+        """
         self._event(element, pcmkframe.SERVER_EVENT | (0 if notification else pcmkframe.SERVER_FREE))
 
     def ack(
         self, request: Request, status: int, *, tag: str = "ack", function: str = "hashell", **attributes: str
     ) -> None:
-        """Respond with an `<ack>` (section 2.4). `status` is an exit code. Extra attributes use `_` for `-`."""
+        """Respond to a request with an `<ack>` whose status is an exit code (docs/reference/ipc.md 2.4).
+
+        Keyword arguments become XML attributes, with underscores replaced by hyphens.
+        """
         element = etree.Element(tag, function=function, line="0", status=str(int(status)))
         for name, value in attributes.items():
             element.set(name.replace("_", "-"), str(value))
@@ -165,11 +171,14 @@ class Client:
         self._connection.close()
 
     def keep(self) -> None:
-        """Keep the client alive until `let_go`, even if it disconnects, while a request is in progress."""
+        """Defer closing the connection while a request is in progress, even if the client disconnects.
+
+        Pair each call with `let_go()`.
+        """
         self._connection.keep()
 
     def let_go(self) -> None:
-        """Release one `keep`, and finish closing if the client has disconnected."""
+        """Release a hold on the connection taken by `keep()`, and finish closing it if the client has left."""
         self._connection.let_go()
 
     def _event(self, element: etree._Element | str, flags: int) -> None:
@@ -253,7 +262,7 @@ class PacemakerServer:
         self._long = None
 
     def is_privileged(self, uid: int) -> bool:
-        """Return whether `uid` is root, the cluster user or the daemon's own user (section 2.6)."""
+        """Return whether `uid` is root, the cluster user or the daemon's own user (docs/reference/ipc.md 2.6)."""
         return uid in (0, os.getuid()) or uid == cluster_ids(self._settings)[0]
 
     def _authorise(self, who: Credentials) -> int:
@@ -379,7 +388,10 @@ class PacemakerServer:
 
 
 def _refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
-    """Refuse a request with an error ack. Like the envelope-based services, ignore one without a task."""
+    """Refuse a request with an error `<ack>`.
+
+    A request that names no task is ignored, as in the services that use Pacemaker's `<message>` envelope.
+    """
     if request.element.get("crm_task"):
         client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)
 

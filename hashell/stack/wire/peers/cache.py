@@ -196,7 +196,10 @@ class PeerCache:
         return GroupChange(current, joined, gone, self.local_nodeid not in present)
 
     def paused(self) -> None:
-        """Discard the recorded departure times after a stall of this process, because queued events may be old."""
+        """Forget when peers left the group, after this process has stalled.
+
+        Events queued during the stall may be old, so those times are unreliable.
+        """
         self._lives.forget()
 
     def apply_quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:

@@ -1,4 +1,4 @@
-"""Pacemaker's message on a CPG group: the 592-byte header with its receive checks (pure).
+"""Encoding and validation of Pacemaker's CPG messages and their 592-byte header. No I/O.
 
 See docs/reference/daemons.md 1.2.
 """
@@ -21,7 +21,7 @@ _BZ2_LEVEL = 4
 
 
 class Daemon(IntEnum):
-    """The daemon type of a message's sender or recipient (section 1.1)."""
+    """The daemon type of a message's sender or recipient (docs/reference/daemons.md 1.1)."""
 
     UNKNOWN = 0
     ATTRD = 1
@@ -52,7 +52,10 @@ def daemon_type(group: str) -> Daemon:
 
 
 class Dropped(Exception):
-    """A received message is malformed, or (with `silent`) addressed to another node."""
+    """A received CPG message must be discarded because it is malformed or addressed to another node.
+
+    `silent` is true in the second case.
+    """
 
     def __init__(self, reason: str, *, silent: bool = False) -> None:
         super().__init__(reason)
@@ -112,7 +115,10 @@ def encode(message: ClusterMessage) -> bytes:
 
 
 def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> ClusterMessage:
-    """Decode a CPG frame, applying the checks of section 1.2 in order. Raises Dropped."""
+    """Decode and validate a CPG message. Raises Dropped if it is malformed or addressed to another node.
+
+    The checks run in the order of docs/reference/daemons.md 1.2.
+    """
     if len(data) < HEADER_SIZE:
         raise Dropped(f"{len(data)} bytes are shorter than the header")
     (

@@ -43,8 +43,9 @@ class ClusterLink:
     cluster membership. `on_lost()` is called once if the membership daemon disconnects or this node is evicted from the
     group.
 
-    The controller disables `auto_reap` (section 1.5). `before_joining` runs once the local name is known, before the
-    group is joined. Without `peers_follow_quorum`, only the group changes the peer cache.
+    The controller disables `auto_reap`, the removal of departed peers (docs/reference/daemons.md 1.5). `before_joining`
+    runs once the local name is known, before the group is joined. Without `peers_follow_quorum`, only the group changes
+    the peer cache.
     """
 
     def __init__(
@@ -108,9 +109,9 @@ class ClusterLink:
     # -- connecting ---------------------------------------------------------------------------------------
 
     async def connect(self, unless: asyncio.Event | None = None) -> bool:
-        """Identify the local node, subscribe to quorum if requested, and join the group, retrying until that works.
+        """Identify the local node, subscribe to quorum if requested, and join the CPG group, with retries.
 
-        Returns False if `unless` is set first. Raises HashellError if the nodelist is invalid.
+        Returns False if the cancellation event `unless` is set first. Raises HashellError if the nodelist is invalid.
         """
         if unless is None:
             await self._connect_with_retries()

@@ -16,7 +16,10 @@ _KIND, _NUMBER = "lrmd_remote_msg_type", "lrmd_remote_msg_id"
 
 
 def with_remote_header(element: etree._Element, kind: str, number: int = 0) -> etree._Element:
-    """Return a copy with the remote message type and id set. A reply has its request's id, a notification 0."""
+    """Return a copy of a message with its Pacemaker Remote type and id set.
+
+    A reply has the id of its request, and a notification has id 0.
+    """
     found = copy(element)
     found.set(_NUMBER, str(number))
     found.set(_KIND, kind)

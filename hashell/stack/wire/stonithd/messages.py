@@ -61,9 +61,9 @@ def command(op: str, call: str, options: int, timeout: float, data: etree._Eleme
 
 
 def find_data(element: etree._Element, attribute: str) -> etree._Element | None:
-    """Return the first element in `st_calldata` with this attribute, else the message if it has it, else None.
+    """Return the element of a fencer message that has the given attribute, or None.
 
-    The search is needed because clients nest their data differently.
+    Clients nest their data differently, so all of `st_calldata` is searched first, then the root element.
     """
     data = element.find("st_calldata")
     for found in data.iter(etree.Element) if data is not None else ():
@@ -116,7 +116,7 @@ def reply(request: etree._Element, outcome: Outcome, data: etree._Element | None
 
 
 def refusal(request: etree._Element, *, denied: bool) -> etree._Element:
-    """Build the error reply to a command that is `denied` or unknown."""
+    """Build the fencer's error reply to an unauthorized or unknown command."""
     op = request.get("st_op") or request.get("crm_task") or ""
     rc, why = ExitCode.PROTOCOL, f"Unknown IPC request type '{op}'"
     if denied:
@@ -155,7 +155,7 @@ def relay(op: FenceOp, command: etree._Element, data: etree._Element, timeout: i
 
 
 def timeout_update(op: FenceOp, call_id: str, seconds: int) -> etree._Element:
-    """Return the message by which the owner announces how long an operation may take from now."""
+    """Build the message in which the coordinating fencer announces an operation's remaining timeout."""
     message = command("st_timeout_update", call_id, 0, seconds, None)
     message.set("st_remote_op", op.id)
     message.set("st_clientid", op.client_id)
@@ -163,7 +163,10 @@ def timeout_update(op: FenceOp, call_id: str, seconds: int) -> etree._Element:
 
 
 def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
-    """Build an operation's `st_notify_fence` element. With `result`, used for peers, it includes the outcome."""
+    """Build the `st_notify_fence` element that describes a fencing operation.
+
+    It includes the outcome if `result` is set, as in messages to peers.
+    """
     element = etree.Element("st_notify_fence", state=str(int(op.state)), st_target=op.target)
     element.set("st_device_action", op.action)
     if op.delegate:
@@ -179,7 +182,7 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
 
 
 def fence_broadcast(op: FenceOp) -> etree._Element:
-    """Build the broadcast with which an operation's owner reports its result to all fencers."""
+    """Build the broadcast in which the coordinating fencer reports an operation's result to all fencers."""
     element = etree.Element("st-reply", t="st_notify", subt="broadcast", st_op="st_notify", count="1")
     etree.SubElement(element, "st_calldata").append(describe_fence(op, result=True))
     return element

@@ -63,12 +63,18 @@ NO_DEVICE = Outcome(ExecStatus.NO_FENCE_DEVICE, 1)
 
 
 def owner_lost_outcome(owner: str) -> Outcome:
-    """Return the failure assumed when an operation's owner leaves. The local node may be the one that was cut off."""
+    """Return the failure to assume for a fencing operation whose coordinating node has left the membership.
+
+    It is only an assumption: the local node may be the one that was cut off.
+    """
     return Outcome(ExecStatus.ERROR, 1, owner + _LEFT)
 
 
 def target_alive_outcome(target: str) -> Outcome:
-    """Return the rejection of a manual confirmation for a live node, whose resources would otherwise run twice."""
+    """Return the error for a user's confirmation that a node is fenced when it is still running.
+
+    Accepting the confirmation would make the node's resources run twice.
+    """
     reason = f"{target} is still communicating with the cluster: power it off first, or fence it"
     return Outcome(ExecStatus.INVALID, ExitCode.UNSAFE, reason)
 
@@ -113,7 +119,7 @@ class FenceOp:
 
     @property
     def given_up(self) -> bool:
-        """Whether the failure was only assumed because the owner left, instead of reported by the owner."""
+        """Whether the operation is only assumed to have failed, because its coordinating node left."""
         return self.outcome is not None and self.outcome.reason.endswith(_LEFT)
 
     @property

@@ -47,7 +47,7 @@ class DrawnEdge:
     cells: dict[Cell, int] = field(default_factory=dict)  # bit mask of connected sides per cell
 
     def walk(self, corners: Sequence[Cell]) -> None:
-        """Trace the edge through `corners`, entering from the left and leaving to the right."""
+        """Record the character cells of a graph edge that runs left to right through the given corner points."""
         x, y = corners[0]
         self._join(corners[0], _LEFT)
         for aim_x, aim_y in corners[1:]:
@@ -104,7 +104,7 @@ Channels = dict[Row, int]
 
 
 def _assign_columns(part: Component) -> Channels:
-    """Assign columns to a component's layers, and return the vertical edge channels between them."""
+    """Set the x position of each box in a connected subgraph, and return those of the vertical edge segments."""
     channels: Channels = {}
     x = 0
     for layer in part.layers:
@@ -121,7 +121,10 @@ def _assign_columns(part: Component) -> Channels:
 
 
 def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
-    """Order edge sources by channel, left to right. An edge that starts on another's target row turns first."""
+    """Return the start points of bending edges, in the left-to-right order of their vertical segments.
+
+    An edge that starts on the row where another ends must bend first, or the two would overlap.
+    """
     arriving: dict[End, set[int]] = {}
     for left, right in steps:
         if left.y != right.y:
@@ -135,7 +138,7 @@ def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
 
 
 def _pack(parts: Iterable[Sequence[Box]], width: int) -> None:
-    """Place the components side by side, wrapping at `width`."""
+    """Place the graph's unconnected subgraphs side by side, starting a new row when `width` is reached."""
     x = y = deepest = 0
     for boxes in parts:
         wide = max(box.x + box.width for box in boxes)

@@ -71,7 +71,10 @@ class Window:
         return b"".join(pieces[n] for n in range(1, total + 1))
 
     def ping(self, seq: int, timed: bool) -> None:
-        """Resynchronise from a ping's sequence number. In a periodic ping, 0 means that the sender restarted."""
+        """Reset duplicate detection if a ping shows that the peer's sequence numbers have restarted or jumped.
+
+        In a periodic ping, sequence number 0 means that the peer restarted.
+        """
         if timed:
             if seq == 0 and self._started:
                 self.reset()

@@ -91,7 +91,10 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
 def _add(
     ws: WorkingSet, terms: _ColocationSettings, dependent: Resource, primary: Resource, critical: Resource
 ) -> None:
-    """Add a configured colocation unless its score is 0. `influence` defaults to `critical.critical`."""
+    """Add a configured colocation between two resources to the working set, unless its score is 0.
+
+    Its `influence` defaults to the `critical` meta attribute of the resource passed as `critical`.
+    """
     if terms.score == 0:
         return
     dependent_role = constraint_role(ws, terms.element, terms.dependent_role)
@@ -141,7 +144,7 @@ def _colocate_within_set(ws: WorkingSet, element: _Element, resource_set: _Eleme
 def _anti_colocate_with_earlier(
     ws: WorkingSet, terms: _ColocationSettings, rsc: Resource, names: list[str | None]
 ) -> None:
-    """Anti-colocate `rsc` with each earlier member of its set.
+    """Keep a resource off the nodes of all resources listed before it in its colocation set.
 
     If the set names a clone by its inner resource, no name matches, so later members are included too.
     """
@@ -165,7 +168,10 @@ def _colocate_sets(ws: WorkingSet, element: _Element, first: _Element, second: _
 
 
 def _refs(ws: WorkingSet, element: _Element, resource_set: _Element, sequential: bool, end: int) -> list[Resource]:
-    """Return a set's resources, or only the one at index `end` if the set is sequential."""
+    """Return the members of a resource set that take part in its colocation with another set.
+
+    That is all members, or for a sequential set only the one at index `end`.
+    """
     names = [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]
     if sequential:
         names = names[end:][:1]

@@ -90,7 +90,7 @@ def _load_stopped(ws: WorkingSet, node: Node) -> Action:
 
 
 def _add_launcher_constraints(ws: WorkingSet, rsc: Resource, launcher: Resource) -> None:
-    """Add the implicit constraints between a launcher and a resource inside it, or its remote connection."""
+    """Add the implicit constraints that tie a resource or remote connection to its VM or container resource."""
     bind: Resource | None = None
     if rsc.is_remote_connection:
         if not rsc.remote_nesting_allowed:

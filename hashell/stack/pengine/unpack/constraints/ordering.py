@@ -152,7 +152,10 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
 
 
 def _minimum_instances(element: _Element, first: Resource) -> int:
-    """Return how many instances of `first` must be runnable (`clone-min` or `require-all`), or 0 for all."""
+    """Return how many clone instances must be runnable before actions ordered after the clone may run.
+
+    The number comes from `clone-min` or `require-all`; 0 means all.
+    """
     if first.variant != Variant.CLONE:
         return 0
     text = first.meta.get("clone-min")
@@ -165,7 +168,10 @@ def _minimum_instances(element: _Element, first: Resource) -> int:
 def _order_gate(
     ws: WorkingSet, name: str, minimum: int, firsts: list[Operation], thens: list[Operation], flags: int
 ) -> None:
-    """Order `thens` after a pseudo-action that is runnable once at least `minimum` of `firsts` are."""
+    """Order one set of actions after another, of which only a minimum number must be runnable.
+
+    A pseudo-action between the two sets enforces the minimum.
+    """
     gate = pseudo_singleton(ws, name)
     gate.required_runnable_before = minimum
     for first in firsts:

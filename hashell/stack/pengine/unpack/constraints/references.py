@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Side:
-    """The attributes that name one side of a simple constraint."""
+    """The XML attribute names for one of the two resources in a constraint without resource sets."""
 
     attribute: str  #: rsc, with-rsc, first, then
     modifier: str  #: the role or action attribute that belongs to it
@@ -32,7 +32,10 @@ class Side:
 
 
 def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
-    """Find the resource that a constraint names. An id that only matches an instance's history id means its clone."""
+    """Return the resource that a constraint refers to by id, or None.
+
+    If the id matches only the name under which a clone instance's history is recorded, return the clone.
+    """
     if not id:
         return None
     rsc = find_resource(ws, id)
@@ -133,9 +136,9 @@ def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
 
 
 def expand_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> _Element | None:
-    """Return a copy of a simple constraint with all sides converted to sets, if any side is a tag or template.
+    """Return a copy of a constraint rewritten with resource sets, if it refers directly to a tag or template.
 
-    Return the original if none is, and None if an id is unknown.
+    Return the original if it does not, and None if an id is unknown.
     """
     members: list[list[str] | None] = []
     for side in sides:

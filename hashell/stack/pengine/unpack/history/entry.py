@@ -65,12 +65,18 @@ class Entry:
         return self.task == "monitor" and self.interval == 0
 
     def is_masked_probe(self) -> bool:
-        """Return whether this is a probe that counts as stopped: "not installed" or "invalid parameter"."""
+        """Return whether this is a failed probe that is treated as having found the resource stopped.
+
+        That applies to the results "not installed" and "invalid parameter".
+        """
         return (self.xml_rc in _CANNOT_RUN or self.xml_status == ExecStatus.NOT_INSTALLED) and self.is_probe()
 
 
 def compare_entries(a: Entry, b: Entry) -> int:
-    """Return -1 if `a` happened first, 1 if `b` did, and 0 if unknown. This is not a total order."""
+    """Compare two operation history entries by time: -1 if the first is older, 1 if newer, 0 if unknown.
+
+    This is not a total order.
+    """
     same_node = a.on_node == b.on_node
     if same_node and a.id == b.id:
         return 0
@@ -120,7 +126,10 @@ def sorted_entries(lrm_resource: _Element) -> list[Entry]:
 
 
 def active_range(entries: list[Entry]) -> tuple[int, int]:
-    """Return the indexes of the last start (or an entry implying one) and last stop, -1 if absent (section 11.7)."""
+    """Return the indexes of the last start and last stop in a resource's operation history, -1 if absent.
+
+    An entry that implies a start counts as one. See docs/reference/scheduler-model.md 11.7.
+    """
     start = stop = monitor = promote = -1
     for index, entry in enumerate(entries):
         if entry.task == "stop" and entry.xml.get("op-status") == "0":

@@ -77,7 +77,10 @@ def _unknown_on(ws: WorkingSet, rsc: Resource, node_name: str) -> bool:
 
 
 def _migration_nodes(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
-    """Return a migration's (source, target) node names, or None if one is missing or the `own` side is not `node`."""
+    """Return the source and target node names from a live migration's history entry, or None if invalid.
+
+    Both must be present, and `node` must be the end that `own` specifies ("source" or "target").
+    """
     source, target = entry.xml.get("migrate_source"), entry.xml.get("migrate_target")
     if not source or not target:
         return None

@@ -149,7 +149,7 @@ def _bundled_child(clone: Resource, node: Node) -> Resource | None:
 
 
 def _member(instance: Resource, base: str) -> Resource | None:
-    """Return the resource within a clone instance whose id, without the instance number, is `base`."""
+    """Find a resource inside a clone instance by its id without the instance number."""
     return next((r for r in instance.walk() if r.id == base or r.xml.get("id") == base), None)
 
 

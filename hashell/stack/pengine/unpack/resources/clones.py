@@ -23,7 +23,10 @@ def _count(rsc: Resource, names: tuple[str, ...], default: int) -> int:
 
 
 def bounded_instances(ws: WorkingSet, rsc: Resource, wanted: int, most: int = 1000) -> int:
-    """Cap an instance count at `most` or the node count, whichever is larger, so that scheduling takes only seconds."""
+    """Limit a requested number of instances so that scheduling takes only seconds, and report any excess.
+
+    The limit is `most` or the number of nodes, whichever is larger.
+    """
     most = max(most, len(ws.nodes))
     if wanted > most:
         config_error(ws, "instances", rsc.xml, id=rsc.id, name=str(most), value=str(wanted))

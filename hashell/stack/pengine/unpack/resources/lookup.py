@@ -33,7 +33,10 @@ def set_history_id(ws: WorkingSet, rsc: Resource, id: str | None) -> None:
 
 
 def dereference(ws: WorkingSet, element: _Element, owner: str) -> _Element | None:
-    """Resolve the element's `id-ref`, if any. Without a unique match, report an error for `owner` and return None."""
+    """Return the CIB element that an `id-ref` points to, or the element itself if it has no `id-ref`.
+
+    Without a unique match, report a configuration error under the id `owner` and return None.
+    """
     ref = element.get("id-ref")
     if ref is None:
         return element

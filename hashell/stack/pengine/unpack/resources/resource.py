@@ -192,7 +192,10 @@ def _default_requires(ws: WorkingSet, rsc: Resource) -> str:
 
 
 def target_role(ws: WorkingSet, rsc: Resource) -> int:
-    """Return the role that `target-role` limits the resource to, or Role.UNKNOWN for no limit (section 8.8)."""
+    """Return the role that `target-role` limits the resource to, or Role.UNKNOWN for no limit.
+
+    See docs/reference/scheduler-model.md 8.8.
+    """
     text = rsc.meta.get("target-role")
     if text is None or text.lower() in ("started", "default"):
         return Role.UNKNOWN
@@ -229,7 +232,7 @@ def _unpack_variant(ws: WorkingSet, rsc: Resource) -> bool:
 
 
 def unpack_resources(ws: WorkingSet, resources: _Element | None) -> None:
-    """Parse all resources, link them to their launchers and remote nodes, and sort them by priority."""
+    """Parse all resources, link them to their container resources and remote nodes, and sort them by priority."""
     if resources is None:
         return
     for template in resources.iterchildren("template"):
@@ -252,7 +255,7 @@ def unpack_resources(ws: WorkingSet, resources: _Element | None) -> None:
 
 
 def link_launchers(ws: WorkingSet, rsc: Resource) -> None:
-    """Link each primitive that has a `container` meta attribute to that launcher resource."""
+    """Link each primitive to the resource named by its `container` meta attribute, if it has one."""
     for leaf in rsc.leaves():
         container = leaf.meta.get("container")
         if not container or container == leaf.id:

@@ -10,9 +10,9 @@ import sys
 from typing import TYPE_CHECKING
 
 from hashell.model.text.terminal import sanitize_stream
-from hashell.shell.commandline import parse_options, usage_error
+from hashell.shell.global_options import parse_options, usage_error
 from hashell.shell.programs import PROGRAMS, run_program
-from hashell.stack.interpreter import python_command, sanitize_path
+from hashell.stack.python_invocation import python_command, sanitize_path
 
 if TYPE_CHECKING:
     from hashell.shell.session import Options
@@ -101,7 +101,7 @@ def _main(arguments: list[str]) -> int:
 
         return print_commands()
     if arguments[:1] == ["_means"]:
-        from hashell.shell.classification import print_classification
+        from hashell.shell.command_classification import print_classification
 
         return print_classification(arguments[1:])
     if arguments[:1] == ["_rehearse"]:
@@ -149,7 +149,7 @@ def reexec_as_user(user: str) -> None:
 
 def run_shell(options: Options, script: str, words: list[str]) -> int:
     """Run a script, a single command or the interactive prompt, and return the exit code."""
-    from hashell.client.source import check_node
+    from hashell.client.cluster_source import check_node
     from hashell.model.diagnostics import HashellError
     from hashell.shell import batch
     from hashell.shell.session import Session

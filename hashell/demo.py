@@ -29,16 +29,16 @@ from rich.console import Console
 
 from hashell.authoring.examples import EXAMPLES
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.linuxcalls import exit_with_parent
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.settings import embedded_dir
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.interpreter import python_command
-from hashell.stack.supervisor.marked import NODE_VARIABLE
+from hashell.stack.python_invocation import python_command
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
 from hashell.status.board.build import read_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
@@ -159,7 +159,7 @@ class Demo:
             "OCF_RESOURCE_INSTANCE": "demo",
             "OCF_RESKEY_ip": address,
         }
-        agent = bundled.command(bundled.AGENTS / "ocf/IPaddr2", sys.executable)
+        agent = bundled_agents.command(bundled_agents.AGENTS / "ocf/IPaddr2", sys.executable)
         return subprocess.run([*agent, "start"], env=environ, capture_output=True).returncode == 0
 
     async def show_status(self) -> None:

@@ -74,7 +74,7 @@ class NodeSettings:
     group: str = "haclient"
     embedded: bool = False
     env: dict[str, str] = field(default_factory=dict)  #: extra environment of agents
-    # Per process: inputs to reject, each with its expiry on the monotonic clock (see `hashell.stack.faults`).
+    # Per process: inputs to reject, each with its expiry on the monotonic clock (see `hashell.stack.internal_errors`).
     refused: dict[str, float] = field(default_factory=dict)
     # Per process: descriptors of sockets that are already bound to the daemon's service names.
     listeners: dict[str, int] = field(default_factory=dict)

@@ -19,7 +19,7 @@ from rich.console import Console
 from hashell import demo
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.supervisor.marked import NODE_VARIABLE
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
 from tests.hashellcommand import Hashell
 from tests.terminal import Terminal
 

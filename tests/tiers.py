@@ -19,7 +19,7 @@ SLOW = (
     "contrib/*",
     "deploy/migration/*",
     "examples/*",
-    "health/test_unblock.py",
+    "health/test_wait_for_all_override.py",
     "model/query/test_equivalence.py",
     "ra/test_node_attribute_agents.py",
     "readme/*",

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.stack.interpreter import python_command
+from hashell.stack.python_invocation import python_command
 from hashell.stack.runtime import run_daemon
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP
 

@@ -14,7 +14,7 @@ from hashell.agenttools.errors import ToolError, exit_code_for
 from hashell.model.cib.document import rc_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.ra.bundled import TOOLS
+from hashell.ra.bundled_agents import TOOLS
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
 from hashell.stack.wire.corosync.clients import CorosyncError

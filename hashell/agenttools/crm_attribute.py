@@ -7,14 +7,14 @@ import os
 
 from lxml import etree
 
-from hashell.agenttools.attributescope import NODE_SECTIONS, SECTIONS, Scope
-from hashell.agenttools.cibaccess import CibAccess, find_all, open_cib, select_source
+from hashell.agenttools.attribute_scope import NODE_SECTIONS, SECTIONS, Scope
+from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, select_source
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.local_node import own_name
 from hashell.agenttools.nodes import agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
-from hashell.agenttools.ownnode import own_name
-from hashell.agenttools.xmlio import print_result
-from hashell.client.source import LiveSource
+from hashell.agenttools.xml_io import print_result
+from hashell.client.cluster_source import LiveSource
 from hashell.model.cib.document import CallOption
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import PROPERTIES

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError, exit_code_for
 from hashell.agenttools.options import Options
-from hashell.agenttools.xmlio import read_xml
+from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib import patchset
 from hashell.model.cib.document import rc_text
 from hashell.model.exit_codes import ExitCode

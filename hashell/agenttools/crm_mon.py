@@ -12,21 +12,21 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.agenttools.cibaccess import read_cib, select_source
-from hashell.agenttools.monsections import SECTIONS, select_sections
+from hashell.agenttools.cib_access import read_cib, select_source
+from hashell.agenttools.crm_mon_sections import SECTIONS, select_sections
 from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
-from hashell.status.crm_mon.facts import Facts, facts_of, gather
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.xmlform import report_xml
+from hashell.status.crm_mon.report_input import Facts, facts_of, gather
+from hashell.status.crm_mon.xml_report import report_xml
 
 
 def _parse(words: list[str]) -> argparse.Namespace:

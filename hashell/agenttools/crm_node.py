@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import sys
 
+from hashell.agenttools.local_node import own_name, own_node
 from hashell.agenttools.options import Options
-from hashell.agenttools.ownnode import own_name, own_node
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 

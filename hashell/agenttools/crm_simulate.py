@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.agenttools.cibaccess import select_source
+from hashell.agenttools.cib_access import select_source
 from hashell.agenttools.options import Options
 from hashell.settings import NodeSettings
 from hashell.shell import simulate

@@ -7,7 +7,7 @@ import asyncio
 
 from lxml import etree
 
-from hashell.agenttools.cibaccess import read_cib
+from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options, duration
@@ -15,7 +15,7 @@ from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.crmd.client import CrmdClient
-from hashell.status.ring.services import connected
+from hashell.status.ring.membership_queries import connected
 
 _DEFAULT_TIMEOUT = 30.0
 

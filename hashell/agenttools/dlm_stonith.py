@@ -9,7 +9,7 @@ import math
 import sys
 import time
 
-from hashell.agenttools.cibaccess import read_cib
+from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options
@@ -18,7 +18,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.status.ring.services import connected
+from hashell.status.ring.membership_queries import connected
 
 _TOOL = "dlm_stonith"
 _TIMEOUT = 300.0

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.agenttools.cibaccess import CibAccess, find_all, query_all
+from hashell.agenttools.cib_access import CibAccess, find_all, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode

@@ -1,7 +1,7 @@
 """The tool server, which runs each tool call in a fork that has its modules already imported.
 
 Its standard input is the socket that `call.py` connects to. The executor starts it on demand
-(`hashell.stack.lrmd.toolserver`). Modules that one call had to import are preloaded for later calls.
+(`hashell.stack.lrmd.tool_server_activation`). Modules that one call had to import are preloaded for later calls.
 """
 
 from __future__ import annotations

@@ -9,22 +9,22 @@ from datetime import datetime
 
 from lxml import etree
 
-from hashell.agenttools.cibaccess import read_cib
+from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes, match_node
 from hashell.agenttools.options import Options, duration
-from hashell.agenttools.xmlio import print_result
+from hashell.agenttools.xml_io import print_result
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.source import LiveSource
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.status.board.build import build_board
 from hashell.status.crm_mon.fencing import describe_event, fence_event
-from hashell.status.ring.services import connected
+from hashell.status.ring.membership_queries import connected
 
 _TOOL = "stonith_admin"
 _ACTIONS = {"fence": "off", "reboot": "reboot", "unfence": "on"}

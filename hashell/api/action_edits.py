@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import Refused
-from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
+from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
 from hashell.client.undo.change import Change, revert_changes
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nodes, placement, roles, values
+from hashell.grammar.edit import nodes, nvpairs, placement, roles
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:
@@ -83,7 +83,7 @@ def _set_maintenance(cib: Cib, subject: str, on: bool) -> None:
     """Set maintenance mode for a node, a resource or, if `subject` is empty, the whole cluster."""
     value = "true" if on else "false"
     if not subject:
-        values.set_option(cib, "maintenance-mode", value)
+        nvpairs.set_option(cib, "maintenance-mode", value)
     elif subject in cib.node_names():
         _set_node_flag(cib, subject, "maintenance", on)
     else:

@@ -16,7 +16,7 @@ from hashell.api.plans import Risk, authorize, build_plan, list_changes
 from hashell.api.results import ACTIONS, DISRUPTIONS, Change, Plan
 from hashell.api.steps import find_risks, predict_steps
 from hashell.api.waiting import take_baseline
-from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings
 from hashell.grammar.cib import Cib

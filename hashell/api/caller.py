@@ -13,10 +13,10 @@ from hashell.api.errors import Incomplete, Refused, with_exit_code
 from hashell.api.goals import Goal
 from hashell.api.results import Plan, Result
 from hashell.api.waiting import Baseline, wait_for_transition
-from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.cib_commands import is_acl_filtered
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, failed
-from hashell.client.source import LiveSource, Source
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode

@@ -16,8 +16,8 @@ from hashell.api.proposal import TextRequest, propose
 from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
 from hashell.authoring.desired.edited_text import compute_revision, render_editable
 from hashell.authoring.workspace import Workspace
+from hashell.client.cluster_source import FileSource, Source, find_source
 from hashell.client.diagnostics import ChangeImpossible
-from hashell.client.source import FileSource, Source, find_source
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.diagnostics import HashellError

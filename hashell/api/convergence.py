@@ -22,9 +22,9 @@ from hashell.api.results import DISRUPTIONS, Plan
 from hashell.api.waiting import take_baseline
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.desired.edited_text import compute_revision, render_editable
+from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import Conflict, failed
 from hashell.client.progress import DEFAULT_SECONDS
-from hashell.client.source import LiveSource
 from hashell.deploy.secrets.changes import ClusterSecrets
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from hashell.model.events import Event
     from hashell.status.board.problem import Problem
     from hashell.status.board.views import Board
-    from hashell.status.why.answer import Cause, Explanation
+    from hashell.status.why.explanation_model import Cause, Explanation
 
 
 def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Message, ...]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import failed
 
 if TYPE_CHECKING:
-    from hashell.grammar.tree import Statement
+    from hashell.grammar.syntax_tree import Statement
     from hashell.status.board.views import Board
 
 

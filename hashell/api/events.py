@@ -14,7 +14,7 @@ from hashell.client.diagnostics import NeedsLiveCluster
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.live.events import events_between
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
 
 #: Fencing, a lost connection and the changes that an ACL user may see cause no notification.
 _POLL_SECONDS = 1.0

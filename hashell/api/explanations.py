@@ -5,22 +5,22 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.api.context import Context
+from hashell.client.cluster_source import LiveSource
+from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.source import LiveSource
-from hashell.client.waits import read_waits
 from hashell.status.board.acl_filter import is_partial
 from hashell.status.board.fencing_problems import STARTING
-from hashell.status.fencingreasons import ask_fencing_history
+from hashell.status.fencing_reasons import ask_fencing_history
 from hashell.status.history.replay import replay_of
 from hashell.status.ring.advice import CANNOT_JOIN
 from hashell.status.ring.lease import expected_lease
-from hashell.status.ring.peers import inspect_absent_nodes
-from hashell.status.ring.services import read_excluded_nodes, read_membership, voters_of
+from hashell.status.ring.membership_queries import read_excluded_nodes, read_membership, voters_of
+from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
 from hashell.status.why import build_explanation
-from hashell.status.why.answer import Explanation
 from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
+from hashell.status.why.explanation_model import Explanation
 from hashell.status.why.node_explanation import explain_node, explain_voter, is_node
 
 
@@ -34,7 +34,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     excluded = _warn_of_absences(context, names, thorough) if is_live else ()
     if thorough and isinstance(source, LiveSource) and not source.settings.embedded:
-        from hashell.health.latent_faults import find_latent_faults
+        from hashell.health.targeted_host_checks import find_latent_faults
 
         faults = find_latent_faults(context.connection, names[0].partition("@")[0])
         context.tell(*(Warned(message=fault.text) for fault in faults))

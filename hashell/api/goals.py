@@ -55,7 +55,7 @@ def derive_goals(before: _Element, after: _Element) -> list[Goal]:
 
 
 def _read_definitions(cib: _Element) -> dict[str, object]:
-    from hashell.grammar.tree import RESOURCES
+    from hashell.grammar.syntax_tree import RESOURCES
     from hashell.model.query import CibQuery
 
     query = CibQuery(cib)

@@ -15,7 +15,7 @@ from hashell.authoring.desired.reconciliation import Leftovers
 from hashell.authoring.desired.runtime_settings import list_volatile_pairs
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic
 

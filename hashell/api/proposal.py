@@ -24,9 +24,9 @@ from hashell.authoring.desired.runtime_settings import find_lost_constraints
 from hashell.authoring.workspace import Workspace, downgrade_to_warning
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.references import list_references
-from hashell.grammar.edit.values import set_parameter
-from hashell.grammar.tree import Statement, substitute
+from hashell.grammar.edit.constraint_references import list_references
+from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.syntax_tree import Statement, substitute
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery

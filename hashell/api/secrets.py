@@ -10,12 +10,12 @@ from lxml import etree
 
 from hashell.api.context import Context
 from hashell.api.results import Change
+from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
 from hashell.client.secrets.input import read_value, validate_value
 from hashell.client.secrets.inventory import Inventory, find_holders
 from hashell.client.secrets.nodes import Nodes
 from hashell.client.secrets.update import Update
-from hashell.client.source import LiveSource
 from hashell.deploy.secrets.changes import refuse_fencing_newline
 from hashell.grammar.cib import Cib
 from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets

@@ -13,7 +13,7 @@ from hashell.authoring.desired.masking import mask_attribute
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.defaults import statement_error
 from hashell.grammar.parse.parser import CrmParser, ParseResult
-from hashell.grammar.tree import PROPERTY_LIKE, Statement, attributes
+from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement, attributes
 from hashell.model.secrets import is_secret
 from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
 

@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
-from hashell.status.fencingreasons import FencingReasons, diagnose_fencing
+from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing
 
 _POLL_SECONDS = 0.2
 #: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.

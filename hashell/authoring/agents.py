@@ -6,7 +6,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from hashell.authoring.candidates import Candidate
+from hashell.authoring.completion_candidates import Candidate
 from hashell.grammar.agents import Action, AgentInfo, Parameter, find_similar_agent
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
@@ -75,7 +75,7 @@ class ClusterAgents:
 
         If no node is running, those of a stopped embedded cluster are used if there is one.
         """
-        from hashell.client.source import LiveSource, embedded_nodes, find_source, is_running
+        from hashell.client.cluster_source import LiveSource, embedded_nodes, find_source, is_running
         from hashell.settings import NodeSettings, embedded_dir
 
         known: NodeSettings | None = getattr(self._connection.opened, "settings", None)
@@ -235,12 +235,12 @@ class ClusterAgents:
 
 def _has_bundled_agents(settings: NodeSettings) -> bool:
     """Return whether this node's cluster can run hashell's bundled agents. Pacemaker's executor cannot."""
-    from hashell.client.source import is_running
+    from hashell.client.cluster_source import is_running
 
     if settings.embedded:
         return True
     if not is_running(settings):
-        from hashell.ra.systemtools import is_real_tool
+        from hashell.ra.tool_launchers import is_real_tool
 
         return not is_real_tool("pacemakerd")
     from hashell.stack.supervisor.startup_checks import foreign_server

@@ -11,11 +11,11 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from hashell.authoring.candidates import Candidate, candidates_from_config, templates
+from hashell.authoring.completion_candidates import Candidate, candidates_from_config, templates
 from hashell.grammar.agents import AgentInfo, Parameter, find_similar_agent, resolve_agent_name
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.lines import Word
 from hashell.grammar.parse.parser import CrmParser
+from hashell.grammar.tokenizer import Word
 from hashell.lightclass import dataclass
 
 _SECONDS = 5.0

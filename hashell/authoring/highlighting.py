@@ -14,8 +14,8 @@ from hashell.authoring.partial_input import split_partial_line
 from hashell.grammar.agents import Parameter, is_fencer_parameter
 from hashell.grammar.checks.builtin_attributes import find_rule_errors
 from hashell.grammar.checks.values import find_invalid_attributes, find_invalid_defaults, find_invalid_parameters
-from hashell.grammar.lines import LogicalLine, Word, logical_lines
-from hashell.grammar.tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
+from hashell.grammar.syntax_tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
+from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agents import is_fence_agent

@@ -11,8 +11,8 @@ from hashell.authoring.node_agents import run_on_other_nodes
 from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.stack.localfiles import read_text
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.local_files import read_text
 
 Network = IPv4Network | IPv6Network
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import overload
 
-from hashell.grammar.lines import LogicalLine, Word, split_words
+from hashell.grammar.tokenizer import LogicalLine, Word, split_words
 from hashell.model.diagnostics import HashellError
 
 

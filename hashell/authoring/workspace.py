@@ -22,15 +22,15 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal, merge
 from hashell.model.cib.version import CibVersion
+from hashell.model.command_hints import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.remedies import commands_in
 from hashell.model.secrets import has_secrets, redact_diff
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.client.connection import Connection
     from hashell.grammar.edit.apply import Mode
-    from hashell.grammar.tree import Statement
+    from hashell.grammar.syntax_tree import Statement
 
 Element = etree._Element
 UNDO_DEPTH = 50
@@ -529,7 +529,7 @@ class Workspace:
 
         The check is skipped if no timing setting changes, because reading an sbd disk can be slow.
         """
-        from hashell.client.source import LiveSource
+        from hashell.client.cluster_source import LiveSource
         from hashell.model.query import CibQuery
         from hashell.model.timing_checks import TimingSettings, read_settings
 
@@ -537,12 +537,12 @@ class Workspace:
             return
         settings = read_settings(CibQuery(self.config.root))
         if settings != TimingSettings() and settings != read_settings(CibQuery(self._base)):
-            from hashell.client.nodetiming import check_timing
+            from hashell.client.timeout_checks import check_timing
 
             self._dialogue.tell(*self._connection.run(check_timing(cluster.source.settings, settings)).hazards)
 
     def _is_restricted_by_acls(self) -> bool:
-        from hashell.client.cibcommands import is_acl_filtered
+        from hashell.client.cib_commands import is_acl_filtered
 
         return is_acl_filtered(self._base) and self._connection.cluster().live
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.client.cluster_source import Source
 from hashell.client.diagnostics import Conflict
-from hashell.client.source import Source
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
     from hashell.client.undo.record import Record
     from hashell.grammar.cib import Cib
-    from hashell.stack.wire.cib.storagereport import StorageReport
+    from hashell.stack.wire.cib.storage_report import StorageReport
 
 # How many times a change is attempted when it conflicts with concurrent changes.
 _CHANGE_TRIES = 20

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from hashell.client.cluster import Cluster
-from hashell.client.source import FileSource, Source, is_crm_file
+from hashell.client.cluster_source import FileSource, Source, is_crm_file
 
 
 async def open_cluster(source: Source, user: str = "") -> Cluster:
     """Open a live cluster or a file. Raises HashellError with NotConnected, NotPermitted or UnreadableCib."""
     if isinstance(source, FileSource):
         return await open_file(source)
-    from hashell.client.live import LiveCluster
+    from hashell.client.live_cluster import LiveCluster
 
     return await LiveCluster.open(source, user)
 
@@ -18,9 +18,9 @@ async def open_cluster(source: Source, user: str = "") -> Cluster:
 async def open_file(source: FileSource) -> Cluster:
     """Open a CIB file or a .crm file, without ever suspending. Raises HashellError."""
     if is_crm_file(source.path):
-        from hashell.client.crmfile import CrmFile
+        from hashell.client.crm_file import CrmFile
 
         return await CrmFile.open(source)
-    from hashell.client.file import CibFile
+    from hashell.client.cib_file import CibFile
 
     return await CibFile.open(source)

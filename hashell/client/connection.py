@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.cluster import Cluster
-    from hashell.client.loop import LoopThread
-    from hashell.client.source import Source
+    from hashell.client.cluster_source import Source
+    from hashell.client.event_loop_thread import LoopThread
     from hashell.grammar.cib import Cib
 
 T = TypeVar("T")
@@ -64,14 +64,14 @@ class Connection:
 
     def place(self) -> Source:
         """Return the live cluster or file that this connection refers to."""
-        from hashell.client.source import find_source
+        from hashell.client.cluster_source import find_source
 
         return self._place() if self._place is not None else find_source(self.environ())
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine to completion and return its result."""
         if self._loop is None:
-            from hashell.client.loop import LoopThread
+            from hashell.client.event_loop_thread import LoopThread
 
             self._loop = LoopThread()
         return self._loop.run(work)
@@ -83,7 +83,7 @@ class Connection:
     def cluster(self) -> Cluster:
         """Return the underlying `Cluster`, opened on first use and kept until `end`."""
         if self.opened is None:
-            from hashell.client.source import FileSource
+            from hashell.client.cluster_source import FileSource
 
             place = self.place()
             if isinstance(place, FileSource):

@@ -187,8 +187,8 @@ class CommandFailed(FreeTextDiagnostic):
 def failed(message: str, hint: str = "", *, reason: str = "command-failed") -> HashellError:
     """Return the error for a failed command.
 
-    Every call in hashell passes a `reason` from `hashell.model.reasons`, which a test enforces. The default is for
-    outside callers.
+    Every call in hashell passes a `reason` from `hashell.model.error_reason_codes`, which a test enforces. The default
+    is for outside callers.
     """
     return HashellError(CommandFailed(message=message, hint=hint, reason=reason))
 

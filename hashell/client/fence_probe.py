@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from hashell.client.cluster_source import LiveSource, Source, embedded_nodes, is_running
 from hashell.client.connect import open_cluster
 from hashell.client.fencing.device_check import FenceTest
-from hashell.client.source import LiveSource, Source, embedded_nodes, is_running
 from hashell.settings import embedded_dir
 
 

@@ -12,14 +12,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
+from hashell.client.cluster_source import embedded_nodes, is_running
 from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
-from hashell.client.source import embedded_nodes, is_running
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.stack.corosyncconf.lines import decode_conf
-from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
-from hashell.stack.localfiles import read_text
+from hashell.stack.corosyncconf.line_syntax import decode_conf
+from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
+from hashell.stack.local_files import read_text
 
 T = TypeVar("T")
 _SECONDS = 60.0

@@ -7,9 +7,9 @@ import contextlib
 import os
 import time
 
+from hashell.client.cluster_source import LiveSource, embedded_nodes, is_running
 from hashell.client.diagnostics import failed
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.source import LiveSource, embedded_nodes, is_running
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.stonithd.client import FencerClient

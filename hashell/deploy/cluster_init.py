@@ -25,15 +25,15 @@ from hashell.client.hosts import (
 from hashell.deploy import node
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
-from hashell.deploy.machines import scheduling_latency, sshkeys
+from hashell.deploy.machines import scheduling_latency, ssh_keys
 from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
-from hashell.deploy.machines.unit import NODE_SECONDS, START, enable_running, prepare
+from hashell.deploy.machines.system_integration import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
-from hashell.deploy.ring import conffile
-from hashell.deploy.ring.check import validate_conf
-from hashell.deploy.ring.quorumdevice import server_setup_step, strip_login
+from hashell.deploy.ring import conf_updates
+from hashell.deploy.ring.conf_validation import validate_conf
+from hashell.deploy.ring.quorum_device import server_setup_step, strip_login
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
@@ -44,7 +44,7 @@ from hashell.model.text.decoding import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.corosyncconf.timing import SAFE_TOKEN_MS, totem_timing_lines
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid
@@ -61,7 +61,7 @@ def read_existing_cluster() -> CorosyncText | None:
     Raises HashellError if the user may not replace it.
     """
     settings = NodeSettings()
-    conffile.check_writable(settings)
+    conf_updates.check_writable(settings)
     return read_local_conf(settings)
 
 
@@ -107,7 +107,7 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
         except OSError:
             found.setdefault(host.name, host)
     for host in found.values():
-        sshkeys.ensure_login(tell, host, terminal=options.terminal)
+        ssh_keys.ensure_login(tell, host, terminal=options.terminal)
     return list(found.values())
 
 
@@ -160,7 +160,7 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
             raise failed(
                 f"cannot resolve {host.name}: {error.strerror}", "add it to /etc/hosts", reason="no-address"
             ) from None
-        if (other := conffile.read_cluster_conf(host)) is not None:
+        if (other := conf_updates.read_cluster_conf(host)) is not None:
             raise failed(
                 f"{host.name} is in cluster {other.cluster} already",
                 f"remove it from that cluster first: cluster remove {name}",
@@ -217,7 +217,7 @@ def plan(
         title=f"cluster {text.cluster} of {', '.join(text.names())}:",
         new=everybody,
         preparations=[
-            *([_key_exchange_step(hosts)] if hosts and sshkeys.need_exchange(hosts[0], hosts) else []),
+            *([_key_exchange_step(hosts)] if hosts and ssh_keys.need_exchange(hosts[0], hosts) else []),
             *(_host_preparation_step(host, options) for host in everybody),
             *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
         ],
@@ -240,7 +240,7 @@ def _key_exchange_step(hosts: Sequence[Host]) -> Step:
     names = [local_hostname(), *(host.name for host in hosts)]
     return Step(
         f"exchange root's ssh keys between {', '.join(names)}",
-        lambda tell: sshkeys.exchange(tell, names, hosts[0], hosts),
+        lambda tell: ssh_keys.exchange(tell, names, hosts[0], hosts),
     )
 
 

@@ -32,14 +32,14 @@ from hashell.deploy import node
 from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.machines import sshkeys
+from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import find_local_address, is_reachable
-from hashell.deploy.machines.unit import enable_running, prepare
+from hashell.deploy.machines.system_integration import enable_running, prepare
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.ring import certificates, conffile
-from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.ring import certificates, conf_updates
+from hashell.deploy.ring.conf_validation import validate_conf
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
@@ -52,8 +52,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.stack.localfiles import read_text
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.local_files import read_text
 
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
 _PACEMAKER = "pgrep -x pacemakerd >/dev/null"  # hashell's daemons are named hashelld
@@ -106,7 +106,7 @@ class JoinTarget:
 
 def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
     """Inspect the target cluster and this host. Raises HashellError if the host cannot join."""
-    conffile.check_writable(NodeSettings())
+    conf_updates.check_writable(NodeSettings())
     contact = parse_ssh_host(options.contact)
     if contact.name in (local_hostname(), "localhost"):
         raise failed(
@@ -114,7 +114,7 @@ def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
             "specify a node of the cluster to join: -c HOST",
             reason="local-node-named",
         )
-    sshkeys.ensure_login(tell, contact, terminal=options.terminal)
+    ssh_keys.ensure_login(tell, contact, terminal=options.terminal)
     text = _cluster_of(contact, options.name)
     _check_own_state(text, contact)
     if options.voter and contact.run(_PACEMAKER).returncode == 0:
@@ -127,12 +127,12 @@ def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
     addresses = _own_addresses(text, options)
     disks = None if options.voter else setup_for_joining_host(contact, this_host())
     found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
-    return replace(found, apart=sshkeys.need_exchange(contact, found.others))
+    return replace(found, apart=ssh_keys.need_exchange(contact, found.others))
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
     """Fetch corosync.conf from a node of the cluster to join. Raises HashellError if it cannot be joined."""
-    text = conffile.read_cluster_conf(contact)
+    text = conf_updates.read_cluster_conf(contact)
     if text is None:
         raise failed(
             f"{contact.name} is not in a cluster",
@@ -300,12 +300,12 @@ def join(tell: ProgressCallback, running: LocalCluster, options: Options, joinin
         # The contact may have been named by an address.
         called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
         origin = next((name for name in now.text.names() if name in called), now.contact.name)
-        conffile.check_current(now.new_conf(), origin, now.others)
+        conf_updates.check_current(now.new_conf(), origin, now.others)
         return execute_plan(plan(running, options, now), tell)
 
 
 def _exchange_ssh_keys(tell: ProgressCallback, joining: JoinTarget) -> None:
-    sshkeys.exchange(tell, [local_hostname(), *(host.name for host in joining.others)], joining.contact)
+    ssh_keys.exchange(tell, [local_hostname(), *(host.name for host in joining.others)], joining.contact)
 
 
 def _install_cluster_files(joining: JoinTarget, conf: str) -> None:
@@ -337,7 +337,7 @@ def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
     map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     if not force:
         _check_votes(joining.contact, CorosyncText(conf))
-    conffile.reload(joining.contact)
+    conf_updates.reload(joining.contact)
 
 
 def _check_votes(contact: Host, text: CorosyncText) -> None:
@@ -379,13 +379,13 @@ def _remove_from_peer_configs(joining: JoinTarget) -> None:
     members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
     if members and local_hostname() not in members and not joining.was_in:
         map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
-        conffile.reload(joining.contact)
+        conf_updates.reload(joining.contact)
 
 
 def _undo_peer_update(joining: JoinTarget) -> None:
     """Reload the restored corosync.conf on the other nodes, and delete this node from the CIB if it was new."""
     try:
-        conffile.reload(joining.contact)
+        conf_updates.reload(joining.contact)
     finally:
         if not joining.was_in:
             joining.contact.run(f"hashell -F node delete {shlex.quote(local_hostname())}")

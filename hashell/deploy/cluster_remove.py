@@ -13,18 +13,18 @@ from hashell.client.undo.record import FORGET
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.machines.unit import RELEASE_UNITS, UNIT, run_hashell_on
+from hashell.deploy.machines.system_integration import RELEASE_UNITS, UNIT, run_hashell_on
 from hashell.deploy.peer_cib import PeerCib, fetch_peer_cib
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.ring import conffile
-from hashell.deploy.ring.check import hosts_in_conf, validate_conf
+from hashell.deploy.ring import conf_updates
+from hashell.deploy.ring.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.ring.removed_node import detect_removal
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.snapshot import BUNDLE_PATH, archive_cib_directory
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 _KEYS = "/root/.ssh/authorized_keys"
 # Prints "yes" if hashell is uninstalled and no cluster daemon is running. Only pgrep's exit code 1 means no match.
@@ -126,7 +126,7 @@ def _is_running_on(host: Host) -> bool:
 
 def _has_left(tell: ProgressCallback, running: LocalCluster, host: Host, left: Sequence[Host]) -> bool:
     """Return whether `host` has moved to another cluster, and so must not be stopped. Raises HashellError."""
-    own = conffile.read_cluster_conf(host) if left and not host.local else None
+    own = conf_updates.read_cluster_conf(host) if left and not host.local else None
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
     elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} of {' '.join(own.names())}"
@@ -168,7 +168,7 @@ def _check_node_down(running: LocalCluster, left: Sequence[Host], name: str, tro
 
 def _check_same_cluster(host: Host, left: CorosyncText) -> None:
     """Raise HashellError if `host` now belongs to another cluster."""
-    own = conffile.read_cluster_conf(host)
+    own = conf_updates.read_cluster_conf(host)
     if own is not None and own.cluster != left.cluster:
         raise failed(
             f"{host.name} now belongs to cluster {own.cluster}",
@@ -199,9 +199,9 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
             elif host in there:  # resuming an interrupted removal
                 _check_same_cluster(host, text)
         new = validate_conf(str(text), bundled=True)
-        read = partial(conffile.reload, manager)
+        read = partial(conf_updates.reload, manager)
         steps += [
-            conffile.write_step(new, manager, left, [host.name for host in gone]),
+            conf_updates.write_step(new, manager, left, [host.name for host in gone]),
             Step(f"reload it on {manager.name}", lambda _: read(), read),
         ]
     for host in gone:

@@ -18,9 +18,9 @@ from hashell.client.hosts import Host, is_local_address, last_line, local_or_fir
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.plan import Plan, Step
-from hashell.deploy.ring.conffile import check_one_cluster
+from hashell.deploy.ring.conf_updates import check_one_cluster
 from hashell.lightclass import dataclass
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 BOOTH = Path("/etc/booth")
 _KEY, _CONF = BOOTH / "authkey", BOOTH / "booth.conf"

@@ -8,7 +8,7 @@ from contextlib import suppress
 from lxml import etree
 
 from hashell.client.hosts import Host
-from hashell.deploy.machines.unit import run_hashell_on
+from hashell.deploy.machines.system_integration import run_hashell_on
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse

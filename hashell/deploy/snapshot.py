@@ -12,11 +12,11 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
-from hashell.deploy.machines.unit import NODE_SECONDS, RELEASE_UNITS, UNIT
+from hashell.deploy.machines.system_integration import NODE_SECONDS, RELEASE_UNITS, UNIT
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command
+from hashell.stack.python_invocation import python_command
 from hashell.stack.qdevice.certificates import BUNDLE, FOLDER, STORE
 
 #: The certificate of a quorum device.

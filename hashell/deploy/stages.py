@@ -10,13 +10,13 @@ from hashell.client.hosts import Host, local_hostname, parse_ssh_host, read_loca
 from hashell.deploy import cluster_init
 from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.deploy.local_cluster import LocalCluster, configuration
-from hashell.deploy.machines import sshkeys
+from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import check_address_free
-from hashell.deploy.machines.unit import is_firewall_open, open_firewall
+from hashell.deploy.machines.system_integration import is_firewall_open, open_firewall
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
-from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.settings import NodeSettings
 
 
@@ -45,11 +45,11 @@ def _plan_ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Seque
     """
 
     def exchange(tell: ProgressCallback) -> None:
-        sshkeys.exchange(tell, [local_hostname(), *names()], hosts[0], hosts)
+        ssh_keys.exchange(tell, [local_hostname(), *names()], hosts[0], hosts)
 
     keys = Step(
         "create a local ssh key for root",
-        lambda tell: sshkeys.ensure_local_key(tell, agent=options.agent),
+        lambda tell: ssh_keys.ensure_local_key(tell, agent=options.agent),
         idempotent=True,
     )
     ways = [
@@ -65,7 +65,7 @@ def _plan_ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Seque
 
 
 def _ensure_login(host: Host, tell: ProgressCallback, *, terminal: bool) -> None:
-    sshkeys.ensure_login(tell, host, terminal=terminal)
+    ssh_keys.ensure_login(tell, host, terminal=terminal)
 
 
 def plan_first_start(running: LocalCluster, options: Options) -> Plan:

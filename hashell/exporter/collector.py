@@ -10,15 +10,15 @@ from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily
 
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource, Source
 from hashell.exporter import drbd, sbd
-from hashell.exporter.families import PREFIX, corosync_families, pacemaker_families
+from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
 from hashell.exporter.programs import find_program
 from hashell.model.diagnostics import HashellError
-from hashell.status.crm_mon.facts import gather
-from hashell.status.listing.display import Display
-from hashell.status.ring.collect import read_ring
+from hashell.status.crm_mon.report_input import gather
+from hashell.status.listing.display_options import Display
+from hashell.status.ring.status_collector import read_ring
 
 # Timeout in seconds for each source, which bounds the duration of a scrape.
 COLLECTOR_TIMEOUT = 5.0

@@ -10,9 +10,9 @@ from contextlib import closing
 
 from prometheus_client.core import GaugeMetricFamily
 
+from hashell.client.cluster_source import Source
 from hashell.client.connection import Connection
-from hashell.client.source import Source
-from hashell.exporter.families import PREFIX
+from hashell.exporter.cluster_metrics import PREFIX
 from hashell.health.context import Scope
 from hashell.health.results import Check, Report, State
 from hashell.health.runner import check_health

@@ -8,10 +8,10 @@ from collections.abc import Mapping
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.exporter.families import PREFIX
+from hashell.exporter.cluster_metrics import PREFIX
 from hashell.exporter.programs import read_output
 from hashell.stack.watchdog.sbd import read_variables
-from hashell.stack.watchdog.variables import split_devices
+from hashell.stack.watchdog.sbd_config_file import split_devices
 
 _TIMEOUT_LINE = re.compile(r"^Timeout \((watchdog|msgwait)\) *: *(\d+)", re.MULTILINE)
 

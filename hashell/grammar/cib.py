@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchObject, ObjectFault
 from hashell.grammar.ids import IdStore
-from hashell.grammar.tree import CONTAINERS, RESOURCES, keyword_of
+from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.query import CibQuery

@@ -7,7 +7,7 @@ from itertools import count
 
 from lxml import etree
 
-from hashell.grammar.tree import CHILD_REF
+from hashell.grammar.syntax_tree import CHILD_REF
 
 _NEVER = frozenset({
     "operations", "fencing-topology", "network", "docker", "podman", "rkt", "storage", "select", "select_nodes",

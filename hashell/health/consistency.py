@@ -10,12 +10,12 @@ from shlex import quote
 from hashell.client.hosts import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.nodes import Nodes
-from hashell.deploy.migration import releases
+from hashell.deploy.migration import version_skew
 from hashell.deploy.ring.conf_drift import detect_conf_drift
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.cib.secret_references import required_secrets
-from hashell.status.ring.peers import find_authkey
+from hashell.status.ring.peer_diagnosis import find_authkey
 
 _REMOTE_KEY = Path("/etc/pacemaker/authkey")
 
@@ -89,11 +89,11 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
 def check_releases(context: Context) -> Iterator[Check]:
     """Check that the nodes with hashell run the same release, and that it is the installed one."""
     hosts = list(_select_hosts(context, "member", "voter").values())
-    answers = releases.query_releases(hosts)
+    answers = version_skew.query_releases(hosts)
     installed = [each for each in answers if each.installed]
     found = [
         Check("releases", State.PROBLEM, each.text(), each.remedy())
-        for each in releases.version_skew_warnings(installed)
+        for each in version_skew.version_skew_warnings(installed)
     ]
     for name in sorted({host.name for host in hosts} - {each.name for each in answers}):
         found.append(Check("releases", State.UNKNOWN, f"cannot read the release of {name}", node=name))

@@ -7,19 +7,19 @@ import time
 from dataclasses import dataclass
 from functools import cached_property
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.hosts import Host, local_hostname, map_hosts, read_local_conf
 from hashell.client.secrets.nodes import Nodes
-from hashell.client.source import LiveSource
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.board.build import read_board, read_full_status, read_with_ring
-from hashell.status.eligibility import find_eligible_nodes
-from hashell.status.ring.collect import read_ring
-from hashell.status.ring.peers import inspect_absent_nodes
+from hashell.status.eligible_nodes import find_eligible_nodes
+from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
+from hashell.status.ring.status_collector import read_ring
 
 _HOST_TIMEOUT = 15.0
 

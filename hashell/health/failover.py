@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.values.ids import base_name
-from hashell.stack.pengine.kinds import Variant
+from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.state import Resource
 from hashell.status.board.problem import abbreviate_names
-from hashell.status.simulation.survive import PROMOTED, Outcome, Survival
+from hashell.status.simulation.fault_tolerance import PROMOTED, Outcome, Survival
 
 _ID = "failover"
 #: Seconds after which no further node is simulated.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.nodetiming import check_timing
+from hashell.client.timeout_checks import check_timing
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.cib import Cib
 from hashell.health.context import Context

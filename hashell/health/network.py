@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.hosts import read_local_conf
-from hashell.client.source import LiveSource
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import is_open
+from hashell.stack.corosyncconf.text_reader import is_open
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.advice import CANNOT_JOIN
 from hashell.status.ring.lease import expected_lease
-from hashell.status.ring.services import quorum, read_excluded_nodes, read_map, read_membership
+from hashell.status.ring.membership_queries import quorum, read_excluded_nodes, read_map, read_membership
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
 _STALE_ADVICE = (

@@ -15,10 +15,10 @@ from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.fence import candidate_paths
 from hashell.ra.systemd import unit_name
-from hashell.ra.systemtools import SBIN
+from hashell.ra.tool_launchers import SBIN
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
@@ -105,10 +105,10 @@ class Requirements:
         elif agent.klass in ("lsb", "service"):
             test = script if agent.klass == "lsb" else f"{script} || {{ {is_loaded}; }}"
             yield self._require("agents", primitive, test, name)
-        elif agent.is_fencing and agent.type != WATCHDOG_AGENT and not bundled.fence_path(agent.type):
+        elif agent.is_fencing and agent.type != WATCHDOG_AGENT and not bundled_agents.fence_path(agent.type):
             test = f"{_test_any(candidate_paths(agent.type, ''), '-e')} || command -v {quote(agent.type)} || false"
             yield self._require("agents", primitive, test, name)
-        elif agent.klass == "ocf" and not agent.is_remote and not bundled.ocf_path(agent.provider, agent.type):
+        elif agent.klass == "ocf" and not agent.is_remote and not bundled_agents.ocf_path(agent.provider, agent.type):
             test = _test_any([folder / agent.provider / agent.type for folder in self._settings.ocf_folders])
             yield self._require("agents", primitive, test, name, "install it there, and make it executable")
 

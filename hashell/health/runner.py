@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
-from hashell.client.source import LiveSource
 from hashell.client.voter import nodes_to_ask
 from hashell.deploy.ring.removed_node import detect_local_removal
-from hashell.health import consistency, devices, failover, fencing, hosts, network, state
+from hashell.health import cib_checks, consistency, failover, fence_devices, fencing, hosts, network
 from hashell.health.context import Context, Scope
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
@@ -16,14 +16,14 @@ from hashell.status.ring.errors import translate_errors
 
 #: By the id under which a check is reported if it cannot be completed.
 _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
-    "configuration": state.check_configuration,
+    "configuration": cib_checks.check_configuration,
     "fencing": fencing.check_fencing,
-    "status-cluster": state.check_status,
-    "safeguards": state.check_safeguards,
+    "status-cluster": cib_checks.check_status,
+    "safeguards": cib_checks.check_safeguards,
     "failover": failover.check_failover,
     "hosts": hosts.check_hosts,
     "secrets": consistency.check_secrets,
-    "fence-devices": devices.check_fence_devices,
+    "fence-devices": fence_devices.check_fence_devices,
     "timeouts": fencing.check_timeouts,
     "links": network.check_network,
     "lease": network.check_lease,

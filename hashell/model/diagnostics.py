@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import Any, ClassVar
 
 from hashell.model.exit_codes import ExitCode
-from hashell.model.message_class import Message
+from hashell.model.frozen_dataclass import Message
 
 
 class Severity(StrEnum):
@@ -84,7 +84,7 @@ class Diagnostic(Message):
         return self.says.format_map(_Fields(self))
 
     def remedy(self) -> str:
-        """Return a one-sentence remedy with any commands in backticks (see `hashell.model.remedies`), or ''."""
+        """Return a one-sentence remedy with any commands in backticks (see `hashell.model.command_hints`), or ''."""
         return self.helps.format_map(_Fields(self))
 
     def __str__(self) -> str:
@@ -95,7 +95,7 @@ class Diagnostic(Message):
 
     def stable_reason(self) -> str:
         """Return the machine-readable cause. Unlike the wording, it never changes between releases."""
-        from hashell.model.reasons import derive_reason
+        from hashell.model.error_reason_codes import derive_reason
 
         return derive_reason(self.code, next(cls for cls in type(self).__mro__ if "code" in vars(cls)).__name__)
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hashell.lightclass import dataclass, field
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 
 
 @dataclass(frozen=True)

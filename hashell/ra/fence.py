@@ -10,18 +10,18 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.excerpts import extract_excerpt, summarize
+from hashell.model.text.output_excerpts import extract_excerpt, summarize
 from hashell.model.values.durations import readable_interval
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.redaction import redact_assignments, redact_values
 from hashell.ra.results import signal_text
 
 if TYPE_CHECKING:
-    from hashell.ra.orphans import AgentRecord
+    from hashell.ra.orphaned_processes import AgentRecord
 
 METADATA_TIMEOUT = 10.0
 _METADATA_LIMIT = 4 * 1024 * 1024
@@ -40,7 +40,7 @@ def plugin_names() -> list[str]:
     for root in (PLUGINS, _PLUGINS_64):
         names.update(p.stem for p in root.glob("stonith2/*.so") if p.stem not in _SCRIPT_RUNNERS)
         for runner in _SCRIPT_RUNNERS:
-            names.update(f"{runner}/{p.name}" for p in root.glob(f"{runner}/*") if bundled.is_runnable(p))
+            names.update(f"{runner}/{p.name}" for p in root.glob(f"{runner}/*") if bundled_agents.is_runnable(p))
     return sorted(names)
 
 
@@ -84,24 +84,24 @@ class FenceAgents:
         return _directories(self._env.get("PATH", ""))
 
     def types(self) -> list[str]:
-        found = set(bundled.fence_types() if self._with_bundled else ())
+        found = set(bundled_agents.fence_types() if self._with_bundled else ())
         for folder in self._folders():
             try:
                 entries = list(folder.iterdir())
             except OSError:
                 continue
-            found.update(p.name for p in entries if p.name.startswith("fence_") and bundled.is_runnable(p))
+            found.update(p.name for p in entries if p.name.startswith("fence_") and bundled_agents.is_runnable(p))
         return sorted(found.union(plugin_names()))
 
     def path(self, name: str) -> Path | None:
         if not name.startswith("fence_"):
-            return bundled.AGENTS / "plugin.sh" if name in plugin_names() else None
+            return bundled_agents.AGENTS / "plugin.sh" if name in plugin_names() else None
         if "/" in name or "\0" in name:
             return None
         for path in candidate_paths(name, self._env.get("PATH", "")):
-            if bundled.is_runnable(path):
+            if bundled_agents.is_runnable(path):
                 return path
-        return bundled.fence_path(name) if self._with_bundled else None
+        return bundled_agents.fence_path(name) if self._with_bundled else None
 
     def places(self) -> tuple[str, ...]:
         return tuple(str(folder) for folder in self._folders()[:2])
@@ -141,7 +141,7 @@ class FenceAgents:
             options = [*options, ("plugin", name)]
         text = "".join(f"{key}={_line(value)}\n" for key, value in options if key)
         try:
-            argv = bundled.command(path, self._python)
+            argv = bundled_agents.command(path, self._python)
             process = await RunningProcess.begin(
                 argv,
                 env=self._env,

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.text.xml_format import replace_invalid_xml
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.results import process_outcome, start_failure
 
 if TYPE_CHECKING:
-    from hashell.ra.orphans import AgentRecord
+    from hashell.ra.orphaned_processes import AgentRecord
 
 INIT_FOLDER = Path("/etc/init.d")
 # Maps LSB `status` exit codes to OCF `monitor` codes.
@@ -74,7 +74,7 @@ class LsbClass:
     def types(self, provider: str) -> list[str]:
         with contextlib.suppress(OSError):
             return sorted(
-                p.name for p in self._folder.iterdir() if bundled.is_runnable(p) and not p.name.startswith(".")
+                p.name for p in self._folder.iterdir() if bundled_agents.is_runnable(p) and not p.name.startswith(".")
             )
         return []
 

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.environment import ocf_environment
@@ -22,7 +22,7 @@ from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
     from hashell.ra.address.dispatcher import AddressDispatcher
-    from hashell.ra.orphans import AgentRecord
+    from hashell.ra.orphaned_processes import AgentRecord
     from hashell.ra.process import RunningProcess
 
 METADATA_TIMEOUT = 30.0
@@ -61,14 +61,14 @@ class OcfClass:
         self._cwd = cwd
 
     def providers(self) -> list[str]:
-        found = {bundled.PROVIDER, *bundled.FALLBACK_AGENTS} if self._with_bundled else set()
+        found = {bundled_agents.PROVIDER, *bundled_agents.FALLBACK_AGENTS} if self._with_bundled else set()
         for folder in self._folders:
             if folder.is_dir():
                 found.update(p.name for p in folder.iterdir() if p.is_dir() and not p.name.startswith("."))
         return sorted(found)
 
     def types(self, provider: str) -> list[str]:
-        found = set(bundled.ocf_types(provider) if self._with_bundled else ())
+        found = set(bundled_agents.ocf_types(provider) if self._with_bundled else ())
         for folder in [folder / provider for folder in self._folders if provider]:
             if folder.is_dir():
                 found.update(p.name for p in folder.iterdir() if self._is_listed(p))
@@ -78,16 +78,18 @@ class OcfClass:
         """Return whether to list a file as an agent. The user's own scripts count even if not executable."""
         if path.name.startswith(".") or path.name.endswith("~"):
             return False
-        return bundled.is_runnable(path) or (self._own in path.parents and is_script(path))
+        return bundled_agents.is_runnable(path) or (self._own in path.parents and is_script(path))
 
     def path(self, agent: AgentId) -> Path | None:
         """Return the agent's path, or None. The user's agents come first, then the system's, then bundled ones."""
         if not _is_plain_name(agent.provider) or not _is_plain_name(agent.type):
             return None
-        ours = bundled.ocf_path(agent.provider, agent.type) if self._with_bundled else None
+        ours = bundled_agents.ocf_path(agent.provider, agent.type) if self._with_bundled else None
         for folder in self._folders:
             if (found := folder / agent.provider / agent.type).is_file():
-                stands_back = self._embedded and folder != self._own and str(agent) in bundled.FIRST_WHEN_EMBEDDED
+                stands_back = (
+                    self._embedded and folder != self._own and str(agent) in bundled_agents.FIRST_WHEN_EMBEDDED
+                )
                 return ours if ours and stands_back else found
         return ours
 
@@ -129,7 +131,7 @@ class OcfClass:
         if self.addresses is None:
             return await self._run(path, job)
         # A user's own agent is always executed, even if it is named IPaddr2.
-        known = None if self._own in path.parents else bundled.implied_parameters(path)
+        known = None if self._own in path.parents else bundled_agents.implied_parameters(path)
         return await self.addresses.run(job, lambda job: self._run(path, job), known)
 
     async def _run(self, path: Path, job: AgentJob) -> OperationResult:
@@ -141,7 +143,7 @@ class OcfClass:
             return OperationResult(OcfCode.INVALID_PARAM, ExecStatus.ERROR, f"A parameter cannot be passed: {error}")
         outcome = process_outcome(await process.wait(job.timeout), job.timeout)
         if job.agent.type.startswith("podman") and job.action in ("start", "monitor") and not job.interval:
-            from hashell.ra.shutdownorder import order_containers
+            from hashell.ra.shutdown_order import order_containers
 
             await order_containers()
         return outcome
@@ -150,7 +152,7 @@ class OcfClass:
         from hashell.ra.process import RunningProcess
 
         env = ocf_environment(self._env, job, str(self._root))
-        argv = [*bundled.command(path, self._python), job.action]
+        argv = [*bundled_agents.command(path, self._python), job.action]
         return await RunningProcess.begin(argv, env=env, cwd=self._cwd, limit=limit, record=self._record)
 
 

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 from hashell.lightclass import replace
-from hashell.model.agent_codes import ExecStatus, OcfCode
 from hashell.model.agent_metadata import AgentMetadata, BadAgentMetadata, parse_metadata
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.secrets import PLACEHOLDER
@@ -30,7 +30,7 @@ from hashell.ra.systemd import SystemdClass
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
-    from hashell.ra.orphans import AgentRecord
+    from hashell.ra.orphaned_processes import AgentRecord
 
 
 def agent_working_directory(settings: NodeSettings) -> Path:

@@ -6,7 +6,7 @@ import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import OCF_CODES, ExecStatus, OcfCode
+from hashell.model.agent_result_codes import OCF_CODES, ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.model.values.durations import readable_interval
 from hashell.ra.agent import AgentId

@@ -6,7 +6,7 @@ See docs/reference/daemons.md 6.4.
 from __future__ import annotations
 
 from hashell.lightclass import replace
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.lsb import LsbClass

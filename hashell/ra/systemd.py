@@ -1,6 +1,6 @@
 """The class `systemd`: units as agents. Discovery reads unit files, so it works without a running systemd.
 
-Actions are implemented in `hashell.ra.unitjobs`. See docs/reference/daemons.md 6.4.
+Actions are implemented in `hashell.ra.systemd_jobs`. See docs/reference/daemons.md 6.4.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from hashell.ra.agent import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 
 if TYPE_CHECKING:
-    from hashell.ra.unitjobs import UnitJobs
+    from hashell.ra.systemd_jobs import UnitJobs
 
 SUFFIXES = (".service", ".socket", ".mount", ".timer", ".path")
 UNIT_FOLDERS = tuple(
@@ -112,7 +112,7 @@ class SystemdClass:
 
     async def run(self, job: AgentJob) -> OperationResult:
         if self._jobs is None:
-            from hashell.ra.unitjobs import UnitJobs
+            from hashell.ra.systemd_jobs import UnitJobs
 
             self._jobs = UnitJobs(self._bus_address, self._override_folder, self._journalctl)
         return await self._jobs.run(unit_name(job.agent.type), job)

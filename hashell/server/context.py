@@ -13,14 +13,14 @@ from typing import TypeVar
 from aiohttp import web
 
 from hashell import api
+from hashell.client.cluster_source import LiveSource
 from hashell.client.hosts import local_hostname
-from hashell.client.source import LiveSource
 from hashell.server import limits
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.responses import HttpError, convert_error
-from hashell.server.role_gate import RoleGate
+from hashell.server.role_checks import RoleGate
 from hashell.server.tokens import WRITE
-from hashell.server.views import View, refuse_without_acls
+from hashell.server.user_views import View, refuse_without_acls
 from hashell.server.watcher import Watcher
 
 T = TypeVar("T")

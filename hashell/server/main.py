@@ -10,13 +10,13 @@ import sys
 import time
 from collections.abc import Sequence
 
+from hashell.client.cluster_source import LiveSource, find_source
 from hashell.client.diagnostics import failed
-from hashell.client.source import LiveSource, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.server.options import build_parser, build_token_parsers
 from hashell.server.tokens import Token, TokenStore, default_token_file
-from hashell.stack.interpreter import install_command
+from hashell.stack.python_invocation import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")
 _SWITCH_SECONDS = 0.0005

@@ -8,7 +8,7 @@ from functools import partial
 from aiohttp.typedefs import Handler
 
 from hashell import api
-from hashell.server import bodies
+from hashell.server import request_bodies
 from hashell.server.handlers import changes, checks, events, metrics, queries, sessions
 from hashell.server.tokens import PLAN, READ, WRITE
 from hashell.status.local_roles import ROLES
@@ -45,7 +45,7 @@ CHECKS = (
 ROUTES = (
     *CHECKS,
     Route("GET", "/metrics", READ, metrics.get_metrics, "Get Prometheus metrics", "text/plain"),
-    Route("POST", "/v1/session", PUBLIC, sessions.log_in, "Log in a browser", sessions.Session, bodies.Login),
+    Route("POST", "/v1/session", PUBLIC, sessions.log_in, "Log in a browser", sessions.Session, request_bodies.Login),
     Route("GET", "/v1/session", READ, sessions.get_session, "Get the caller's permissions", sessions.Session),
     Route("DELETE", "/v1/session", READ, sessions.log_out, "Log out a browser"),
     Route("GET", "/v1/status", READ, queries.get_status, "Get nodes, resources and problems", api.Status),
@@ -57,16 +57,16 @@ ROUTES = (
     Route("GET", "/v1/configuration", READ, queries.get_configuration, "Get the configuration, without secrets",
           api.Configuration),
     # Reading does not include plans of a text, which can be expensive and run the agents that the text names.
-    Route("POST", "/v1/plan", PLAN, changes.plan, "Plan a desired configuration", api.Plan, bodies.PlanRequest),
+    Route("POST", "/v1/plan", PLAN, changes.plan, "Plan a desired configuration", api.Plan, request_bodies.PlanRequest),
     Route("POST", "/v1/apply", WRITE, changes.apply, "Apply a desired configuration",
-          api.Result, bodies.ApplyRequest, ("If-Match",)),
+          api.Result, request_bodies.ApplyRequest, ("If-Match",)),
     Route("POST", "/v1/configuration/plan", PLAN, changes.plan_edit, "Plan an edit of the whole configuration",
-          api.Plan, bodies.EditPlanRequest),
+          api.Plan, request_bodies.EditPlanRequest),
     Route("POST", "/v1/configuration/apply", WRITE, changes.apply_edit, "Apply an edit of the whole configuration",
-          api.Result, bodies.EditRequest, ("If-Match",)),
+          api.Result, request_bodies.EditRequest, ("If-Match",)),
     Route("POST", "/v1/actions/plan", READ, changes.plan_action, "Plan an action on a resource or node",
-          api.Plan, bodies.ActionPlanRequest),
+          api.Plan, request_bodies.ActionPlanRequest),
     Route("POST", "/v1/actions/apply", WRITE, changes.apply_action, "Run an action on a resource or node",
-          api.Result, bodies.ActionRequest, ("If-Match",)),
+          api.Result, request_bodies.ActionRequest, ("If-Match",)),
 )
 # fmt: on

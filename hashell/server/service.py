@@ -9,13 +9,13 @@ import ipaddress
 import signal
 import ssl
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import failed
-from hashell.client.source import LiveSource
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.context import Services
 from hashell.server.listener import listen
-from hashell.server.role_gate import RoleGate
+from hashell.server.role_checks import RoleGate
 from hashell.server.role_monitor import monitor_roles
 from hashell.server.tokens import TokenStore
 from hashell.server.watcher import Watcher

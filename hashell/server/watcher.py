@@ -7,15 +7,15 @@ import contextlib
 import time
 from collections.abc import Iterator
 
-from hashell.client.live import LiveCluster
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
+from hashell.client.live_cluster import LiveCluster
 from hashell.server.clock import read_clock
 from hashell.server.responses import HttpError
 from hashell.server.role_monitor import DAEMON_ERRORS
-from hashell.server.views import ClusterState, View, ViewBuilder, find_restriction
+from hashell.server.user_views import ClusterState, View, ViewBuilder, find_restriction
 from hashell.stack.wire.corosync.clients import VotequorumClient
 from hashell.status.board.daemon_state import DaemonState, query_daemon_state
-from hashell.status.ring.services import connected
+from hashell.status.ring.membership_queries import connected
 
 #: The status is stale if the CIB manager or the membership daemon has not answered for this many seconds.
 STALE_SECONDS = 5.0

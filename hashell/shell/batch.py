@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from hashell.authoring.inputfiles import read_source
+from hashell.authoring.input_files import read_source
 from hashell.grammar.diagnostics import diagnose_error_limit
-from hashell.grammar.lines import LogicalLine, iter_lines, logical_lines, words_as_line
+from hashell.grammar.tokenizer import LogicalLine, iter_lines, logical_lines, words_as_line
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.shell.definitions import apply_definitions
+from hashell.shell.bulk_definitions import apply_definitions
 from hashell.shell.execute import leave_all, run_line, run_reporting_errors
 from hashell.shell.session import Session
 

@@ -54,7 +54,7 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
             session.tell(Warned(message=harm))
     lease = read_lease_state(session)
     if lease is not None:
-        from hashell.status.takeover import changed_takeovers
+        from hashell.status.failover_summary import changed_takeovers
 
         for line in changed_takeovers(workspace.present(), workspace.outcome(replace=replace), lease):
             session.out(f"  {line}")

@@ -5,10 +5,9 @@ from __future__ import annotations
 import importlib
 from collections.abc import Iterator, Sequence
 
-from hashell.authoring.candidates import Candidate, Source
+from hashell.authoring.completion_candidates import Candidate, Source
 from hashell.authoring.partial_input import split_partial
-from hashell.shell.commandline import GLOBAL_OPTIONS
-from hashell.shell.commandoptions import (
+from hashell.shell.command_options import (
     FORM,
     Arguments,
     Option,
@@ -18,8 +17,9 @@ from hashell.shell.commandoptions import (
     is_option,
     parse_arguments,
 )
-from hashell.shell.commandtypes import Argument, Command, Level
-from hashell.shell.completionvalues import SessionValues
+from hashell.shell.command_types import Argument, Command, Level
+from hashell.shell.completion_values import SessionValues
+from hashell.shell.global_options import GLOBAL_OPTIONS
 from hashell.shell.programs import PROGRAMS
 
 _COMMON = (

@@ -14,14 +14,14 @@ from collections.abc import Callable
 from functools import partial
 
 from hashell.client.diagnostics import Note, failed
-from hashell.grammar.lines import LogicalLine, Word, split_words
-from hashell.grammar.parse.characters import check_characters
+from hashell.grammar.parse.character_checks import check_characters
+from hashell.grammar.tokenizer import LogicalLine, Word, split_words
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.spelling import closest_match
-from hashell.shell.commandoptions import FORM, find_form
-from hashell.shell.commandtypes import Command, Level, iter_unique_levels, load_handler
+from hashell.shell.command_options import FORM, find_form
+from hashell.shell.command_types import Command, Level, iter_unique_levels, load_handler
 from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
 from hashell.shell.hints import find_at_other_levels
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
@@ -120,7 +120,7 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
 
 def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
     """Return the error for an unknown first word, with the equivalent of a pcs command or else similar commands."""
-    from hashell.shell.pcsverbs import find_equivalent
+    from hashell.shell.pcs_equivalents import find_equivalent
 
     word, path, known = words[0], session.path(), tuple(session.level.children())
     unknown = UnknownCommand(level=path.replace(" ", "."), word=word, known=known)
@@ -168,7 +168,7 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
         try:
             return call(session, command, words)
         except HashellError as error:
-            from hashell.shell.pcsverbs import find_equivalent
+            from hashell.shell.pcs_equivalents import find_equivalent
 
             match error.diagnostics:
                 case [WrongArguments() as wrong]:
@@ -459,14 +459,14 @@ def show_help(session: Session, topic: list[str]) -> None:
 
 
 def _topic_text(session: Session, words: str) -> str:
-    from hashell.shell.topics import find_topic, topic_list
+    from hashell.shell.help_topics import find_topic, topic_list
 
     if words.lower() in ("topics", "topic"):
         return topic_list()
     if words.lower() in ("overview", "reference"):
         return "\n\n".join(level_help(level) for _, level in iter_unique_levels(session.root))
     if words.lower() == "commandline":
-        from hashell.shell.commandline import USAGE
+        from hashell.shell.global_options import USAGE
 
         return USAGE.rstrip("\n")
     if about := next(

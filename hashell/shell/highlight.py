@@ -6,11 +6,11 @@ It does no I/O and uses only cached cluster data.
 from __future__ import annotations
 
 from hashell.authoring.highlighting import ClusterLookup, LineHighlighter, Span, highlight_lines
-from hashell.grammar.lines import Word
+from hashell.grammar.tokenizer import Word
 from hashell.model.text.spelling import closest_match
-from hashell.shell.commandtypes import Command, Level
+from hashell.shell.command_types import Command, Level
 from hashell.shell.execute import strip_program_name
-from hashell.shell.pcsverbs import find_equivalent
+from hashell.shell.pcs_equivalents import find_equivalent
 
 _COMMON = ("up", "end", "back", "quit", "bye", "exit", "cd", "ls", "help", "?")  # fmt: skip
 _LEVEL_ONLY = ("cd", "help", "?")

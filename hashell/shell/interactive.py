@@ -21,14 +21,14 @@ from prompt_toolkit.lexers import Lexer
 from prompt_toolkit.shortcuts import CompleteStyle
 from prompt_toolkit.styles import Style
 
-from hashell.authoring.candidates import Source
 from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.completion_candidates import Source
 from hashell.authoring.highlighting import Span, first_error_span, paint
 from hashell.authoring.partial_input import join_continuations, needs_continuation, split_partial
 from hashell.client.diagnostics import Warned
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
+from hashell.grammar.tokenizer import LogicalLine, logical_lines
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
@@ -36,10 +36,10 @@ from hashell.shell.completion import complete
 from hashell.shell.execute import leave_all, run_line, run_reporting_errors
 from hashell.shell.highlight import highlight_spans
 from hashell.shell.preferences import preferences_file
-from hashell.shell.promptreader import PromptReader
+from hashell.shell.prompt_cluster_reader import PromptReader
 from hashell.shell.session import Session
 from hashell.shell.toolbar import render_toolbar
-from hashell.stack.localfiles import read_text
+from hashell.stack.local_files import read_text
 
 _HISTORY_SHOWN = 200
 

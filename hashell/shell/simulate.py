@@ -16,14 +16,14 @@ from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
 from hashell.model.values.scalars import boolean
 from hashell.shell.simulate_analysis import add_analysis_options, print_analysis, wants_analysis
-from hashell.stack.localfiles import read_file
+from hashell.stack.local_files import read_file
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from lxml.etree import _Element
 
-    from hashell.client.source import Source
+    from hashell.client.cluster_source import Source
     from hashell.model.values.dates import DateTime
     from hashell.status.simulation.run import Request, Simulation
 
@@ -135,7 +135,7 @@ def _read_input(options: argparse.Namespace) -> _Element:
 
     from hashell.model.diagnostics import Severity
     from hashell.model.schema import NotACib, UnknownSchema, find_cib_problems
-    from hashell.model.schema.strict import strict_problems
+    from hashell.model.schema.strict_validation import strict_problems
     from hashell.model.text.xml_format import decompress_cib, parse
 
     name = options.xml_file
@@ -169,15 +169,15 @@ def _read_input(options: argparse.Namespace) -> _Element:
 
 def _find_crm_file(name: str) -> Path | None:
     from hashell.authoring.examples import readable_path
-    from hashell.client.source import is_crm_file
+    from hashell.client.cluster_source import is_crm_file
 
     return path if is_crm_file(path := readable_path(name)) else None
 
 
 def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
-    from hashell.client.crmfile import CrmFile
-    from hashell.client.source import FileSource
+    from hashell.client.cluster_source import FileSource
+    from hashell.client.crm_file import CrmFile
     from hashell.status.simulation.hypothetical_cluster import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
@@ -191,8 +191,8 @@ def _live_cib(source: Source | None) -> _Element:
     """Return the CIB of `source`, by default of the file, shadow CIB or cluster that the environment selects."""
     import asyncio
 
+    from hashell.client.cluster_source import find_source
     from hashell.client.connect import open_cluster
-    from hashell.client.source import find_source
 
     async def fetch() -> _Element:
         cluster = await open_cluster(source or find_source())
@@ -211,7 +211,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
     """
     import asyncio
 
-    from hashell.client.source import LiveSource, find_source
+    from hashell.client.cluster_source import LiveSource, find_source
     from hashell.status.ring.lease import expected_lease
 
     source = source or find_source()

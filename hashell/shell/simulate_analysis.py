@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from hashell.model.values.dates import DateTime
     from hashell.status.ring.view import RingView
-    from hashell.status.simulation.survive import Outcome
+    from hashell.status.simulation.fault_tolerance import Outcome
 
 _FORMS = ("text", "json", "xml")
 
@@ -65,9 +65,9 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
 
 
 def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
+    from hashell.status.simulation.fault_tolerance import Survival, rank
+    from hashell.status.simulation.fault_tolerance_report import render_survival
     from hashell.status.simulation.resulting_cib import cib_after_transition
-    from hashell.status.simulation.survival_report import render_survival
-    from hashell.status.simulation.survive import Survival, rank
 
     survival = Survival(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
     ranked = rank(_collect_with_progress(survival.outcomes(), len(survival.losses)))
@@ -78,8 +78,8 @@ def _read_membership(options: argparse.Namespace) -> RingView | None:
     """Return the live membership, or None if the input is a file or the options add nodes or override quorum."""
     import asyncio
 
-    from hashell.client.source import LiveSource, find_source
-    from hashell.status.ring.collect import read_ring
+    from hashell.client.cluster_source import LiveSource, find_source
+    from hashell.status.ring.status_collector import read_ring
 
     if options.xml_file is not None or options.xml_pipe or options.node_up or options.quorum:
         return None

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
+from hashell.client.cluster_source import LiveSource, find_source
 from hashell.client.hosts import read_local_conf
-from hashell.client.source import LiveSource, find_source
 from hashell.grammar.diagnostics import NoNode
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, HashellError

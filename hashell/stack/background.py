@@ -8,7 +8,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from hashell.model.diagnostics import HashellError
-from hashell.stack.faults import internal_error
+from hashell.stack.internal_errors import internal_error
 
 log = logging.getLogger(__name__)
 

@@ -32,10 +32,10 @@ from hashell.stack.effects import (
     SendPeer,
     SetTimer,
 )
-from hashell.stack.faults import guard_core
+from hashell.stack.internal_errors import guard_core
 from hashell.stack.runtime import log_level
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 from hashell.stack.wire.pacemaker.users import create_user_quotas

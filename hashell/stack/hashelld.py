@@ -20,15 +20,15 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command, sanitize_path, with_hashell_pythonpath
-from hashell.stack.logfile import open_log
+from hashell.stack.log_file import open_log
+from hashell.stack.python_invocation import python_command, sanitize_path, with_hashell_pythonpath
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
 from hashell.stack.supervisor.directories import make_node_directories
 from hashell.stack.supervisor.forked_check import run_forked
-from hashell.stack.supervisor.nodelock import SUPERVISOR, NodeLock
+from hashell.stack.supervisor.pid_file_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preload import import_daemons
-from hashell.stack.supervisor.settingsfile import read_settings
+from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:

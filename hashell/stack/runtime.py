@@ -21,8 +21,8 @@ from typing import Any
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import journal
-from hashell.stack.faults import BLAMED, blocklist_keys
-from hashell.stack.logfile import LineFormatter, LogFile
+from hashell.stack.internal_errors import BLAMED, blocklist_keys
+from hashell.stack.log_file import LineFormatter, LogFile
 from hashell.stack.repeat_filter import RepeatFilter
 
 NOTICE = 25

@@ -16,7 +16,7 @@ from hashell.status.board.build import build_board
 from hashell.status.board.views import Board, FailureView
 
 if TYPE_CHECKING:
-    from hashell.client.source import Source
+    from hashell.client.cluster_source import Source
 
 # Length of the observation window, in seconds.
 PERIOD = 600.0

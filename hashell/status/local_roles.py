@@ -7,13 +7,13 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
-from hashell.stack.pengine.kinds import Role, Variant
+from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.state import Node, Resource
 from hashell.status.board.build import read_full_status
-from hashell.status.listing.resourceline import shown_role
+from hashell.status.listing.resource_line import shown_role
 
 ACTIVE, PROMOTED, UNPROMOTED = "active", "promoted", "unpromoted"
 ROLES = (ACTIVE, PROMOTED, UNPROMOTED)

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.model.query.agents import read_agent
-from hashell.stack.pengine.kinds import Role, Variant
+from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.queries import is_active
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.listing.attributes import shown_attributes
 from hashell.status.listing.failures import node_histories
-from hashell.status.listing.resourceline import is_lost, pending_word, shown_role
+from hashell.status.listing.resource_line import is_lost, pending_word, shown_role
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 @dataclass(frozen=True)

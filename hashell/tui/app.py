@@ -19,14 +19,14 @@ from textual.screen import ModalScreen, Screen
 from textual.theme import Theme
 from textual.widgets import Input, Static, TabbedContent, TabPane
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.text.terminal import strip_controls
 from hashell.status.board.pending_starts import group_pending_starts
 from hashell.status.board.snapshot import Snapshot
 from hashell.tui.actions.navigation_actions import NavigationActions
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.endpoints import EndpointSelector
+from hashell.tui.connection_failover import EndpointSelector
 from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
 from hashell.tui.panes.detail_pane import Beside, DetailRequest
 from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text

@@ -13,7 +13,7 @@ import termios
 from collections.abc import Iterator
 from pathlib import Path
 
-from hashell.client.source import CRM_SUFFIX, FileSource, Source, find_source
+from hashell.client.cluster_source import CRM_SUFFIX, FileSource, Source, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.crm_mon.options import add_options

@@ -7,9 +7,9 @@ import asyncio
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.client.source import Source
+from hashell.client.cluster_source import Source
 from hashell.tui.app import Monitor
-from hashell.tui.endpoints import check_reachable
+from hashell.tui.connection_failover import check_reachable
 from hashell.tui.plain.session import run_plain_monitor
 from hashell.tui.sources.targets import MonitorTarget, parse_target, target_for_directory, target_for_source
 

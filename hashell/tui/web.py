@@ -15,13 +15,13 @@ from urllib.parse import quote
 
 from hashell.client.diagnostics import failed
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.interpreter import install_command, python_command
+from hashell.stack.python_invocation import install_command, python_command
 
 if TYPE_CHECKING:
     from textual_serve.app_service import AppService
     from textual_serve.server import Server
 
-    from hashell.client.source import Source
+    from hashell.client.cluster_source import Source
 
 _REQUIREMENT = "textual-serve>=1.1,<1.2"
 PAGE = Path(__file__).with_name("page.html")
@@ -89,7 +89,7 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
     from aiohttp import web
     from textual_serve.server import Server as PlainServer
 
-    from hashell.tui.webauth import require_token
+    from hashell.tui.web_auth import require_token
 
     def verify_authentication(app: web.Application) -> None:
         # It is installed by overriding a private method, which another textual-serve may no longer call.

@@ -21,16 +21,16 @@ from hashell.model.cib.alerts import read_alerts
 from hashell.model.cib.document import copy_tree
 from hashell.model.cib.version import CibVersion
 from hashell.model.options.cluster import PROPERTIES
-from hashell.model.schema.table import shapes
+from hashell.model.schema.element_definitions import shapes
 from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.model.values.dates import local_now
 from hashell.stack.crmd import options
 from hashell.stack.crmd.transition import graph
 from hashell.stack.schedulerd import daemon as schedulerd
 from hashell.stack.stonithd.configuration import read_configuration
-from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.listing.display import Display
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.listing.display_options import Display
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib
 from tests.adversary.texts import EVERY

@@ -18,7 +18,7 @@ from pathlib import Path
 from types import ModuleType
 
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
-from hashell.stack.wire.corosync.layout import Message, Name, Text
+from hashell.stack.wire.corosync.binary_codec import Message, Name, Text
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from tests.adversary.texts import EVERY
 from tests.stack.embedded import variations

@@ -8,7 +8,7 @@ from hashell.stack.effects import Effect, Exit, LogLine
 from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.effects import DeliverCpg, Die, SendPacket
 from hashell.stack.membership.totem.packets import PacketError
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.transport.udpu import UdpuTransport
 from tests.simulation.network import RingNetwork, converged
 

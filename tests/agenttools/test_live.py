@@ -13,8 +13,8 @@ import pytest
 from lxml import etree
 
 from hashell.cli import main
-from hashell.client.source import LiveSource, find_source
-from hashell.ra.bundled import TOOLS
+from hashell.client.cluster_source import LiveSource, find_source
+from hashell.ra.bundled_agents import TOOLS
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.ra.bundled import TOOLS
+from hashell.ra.bundled_agents import TOOLS
 from hashell.ra.environment import tools_socket
 from hashell.settings import NodeSettings
-from hashell.stack.lrmd.toolserver import serve_tools
+from hashell.stack.lrmd.tool_server_activation import serve_tools
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell import api
-from hashell.client.file import CibFile
+from hashell.client.cib_file import CibFile
 from tests.api.site import WEB, WITHOUT_DISK, list_changes, settle
 from tests.hashellcommand import Hashell
 

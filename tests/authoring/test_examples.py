@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.examples import EXAMPLES, readable_path
-from hashell.shell.completionvalues import SessionValues
+from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Session
 
 NAME = "examples/web-cluster.crm"

@@ -12,8 +12,8 @@ from hashell.authoring.workspace import Workspace, WorkspaceOptions
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Conflict
 from hashell.grammar.edit.apply import Mode
+from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.edit.objects import delete
-from hashell.grammar.edit.values import set_parameter
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.status.simulation.plans import plan_of
 from tests.status.clusters import cluster

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
 from tests.stack.lrmd.test_core import Bench, runs
 

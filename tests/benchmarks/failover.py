@@ -18,12 +18,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.supervisor.marked import NODE_VARIABLE, marked_processes
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, marked_processes
 from hashell.status.board.build import read_board
 from tests.benchmarks import memory
 from tests.lab.harness import peerlab

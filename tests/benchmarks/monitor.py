@@ -18,7 +18,7 @@ from rich.console import Console
 from rich.table import Table
 
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.sources.targets import MonitorTarget
 

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
 from hashell.stack.effects import CancelTimer, Effect, KillRun, ReplyClient, RunAgent, SendEvent, SetTimer
 from hashell.stack.lrmd.core import Executor

@@ -15,11 +15,11 @@ from typing import Protocol
 from lxml import etree
 
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.stack.embedded import EmbeddedCluster, layout
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.stack.supervisor.process_cleanup import marked_processes
 from tests.benchmarks import memory
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOST_LIB, NET, PEERLAB, Host, wait_for

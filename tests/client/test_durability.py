@@ -9,17 +9,17 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.durability import ChangeNotStored, find_storage_failure
-from hashell.client.live import LiveCluster
-from hashell.client.source import LiveSource
-from hashell.grammar.lines import logical_lines
+from hashell.client.live_cluster import LiveCluster
+from hashell.grammar.tokenizer import logical_lines
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
 from hashell.shell.execute import run_line, run_reporting_errors
 from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory
-from hashell.stack.wire.cib.storagereport import StorageReport
+from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of

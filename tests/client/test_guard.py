@@ -10,9 +10,9 @@ import pytest
 from lxml import etree
 
 from hashell.client import guard
+from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import failed
 from hashell.client.guard import Guard
-from hashell.client.source import LiveSource
 from hashell.client.undo.change import change_between
 from hashell.grammar.cib import Cib
 from hashell.settings import NodeSettings

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client import live
+from hashell.client import live_cluster as client_live_cluster
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.cib.document import Rc
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -106,11 +106,11 @@ async def test_a_cleanup_that_would_be_refused_clears_no_failure(manager, verb, 
     """It is tried at the CIB manager first: nobody serves attributes here, and nobody is asked to clear any."""
     # The client trusts only servers of root and of its own user, so only root can pose as another user.
     uid = os.geteuid() or 54321
-    monkeypatch.setattr(live.os, "geteuid", lambda: uid)
+    monkeypatch.setattr(client_live_cluster.os, "geteuid", lambda: uid)
     manager.cib = cluster(db_failed=True)
     live_cluster = await open_cluster(LiveSource(manager.settings))
     with pytest.raises(
-        HashellError, match=f"clearing the history of db on .*ACLs.*for user {live.user_name(uid)}"
+        HashellError, match=f"clearing the history of db on .*ACLs.*for user {client_live_cluster.user_name(uid)}"
     ) as refused:
         await getattr(live_cluster, verb)("db")
     assert refused.value.exit_code == ExitCode.INSUFFICIENT_PRIV and manager.asked == ["cib_delete?"]

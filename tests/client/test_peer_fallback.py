@@ -11,10 +11,10 @@ import pytest
 
 from hashell.api.action_edits import Action
 from hashell.client import peer_fallback
+from hashell.client.cluster_source import LiveSource
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.live import LiveCluster
+from hashell.client.live_cluster import LiveCluster
 from hashell.client.peer_fallback import wait_for_fencing_result
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from hashell.model.text.xml_format import pretty
-from hashell.shell.commandoptions import FORM
+from hashell.shell.command_options import FORM
 from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import CIB, Result
 from tests.status.clusters import cluster

@@ -21,13 +21,13 @@ from lxml import etree
 
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set, schedule
-from hashell.stack.pengine.kinds import INF, Role, Variant
+from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.state import Node, Resource
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.health import health_score
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.stack.pengine.workingset import WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board

@@ -22,7 +22,7 @@ from multiprocessing import Pool
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import OperationResult
 from hashell.model.operation.history import AgentTraits, record

@@ -19,7 +19,7 @@ from hashell.stack.membership.totem.packing import decode_frame, encode_frame, u
 from hashell.stack.membership.transport.knet import crypto as knetcrypto
 from hashell.stack.membership.transport.knet import frames as knetframe
 from hashell.stack.membership.votequorum import messages as votes
-from hashell.stack.wire.corosync.layout import HEADER, Message
+from hashell.stack.wire.corosync.binary_codec import HEADER, Message
 
 VECTORS = Path(__file__).parent / "data" / "totem-vectors.json"
 TYPES = ("orf_token", "mcast", "memb_merge_detect", "memb_join", "memb_commit_token", "token_hold_cancel")

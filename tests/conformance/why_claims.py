@@ -19,11 +19,11 @@ from lxml import etree
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
-from hashell.stack.pengine.kinds import Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.why.answer import Answer
 from hashell.status.why.explain import ResolvingCase, answers_about
+from hashell.status.why.explanation_model import Answer
 from tests.conformance.scheduler_runner import cases_dir, load
 
 _NOW = from_epoch(1_750_000_000, 0)

@@ -17,16 +17,16 @@ from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.machines.addresses import check_address_free
 from hashell.deploy.options import Options
-from hashell.deploy.ring.check import validate_conf
+from hashell.deploy.ring.conf_validation import validate_conf
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup_options import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text import CorosyncText, parse_configured_cluster
+from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
 from hashell.status.ring.output import status_json
 from hashell.status.ring.view import RingView, Votes
-from tests.deploy.machines.test_unit import Machine
+from tests.deploy.machines.test_system_integration import Machine
 from tests.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}

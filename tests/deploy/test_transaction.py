@@ -22,7 +22,7 @@ from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.ring import certificates, conffile, quorumdevice
+from hashell.deploy.ring import certificates, conf_updates, quorum_device
 from hashell.deploy.sbd import fencing, rollout
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
@@ -32,7 +32,7 @@ from hashell.shell.commands.cluster import corosync_conf
 from hashell.shell.commands.resource import relocation
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.simulation.impact import check_leaves_nothing
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
@@ -211,10 +211,10 @@ def test_a_quorum_device_is_on_all_nodes_or_on_none(
 ) -> None:
     monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
     certified = Step("", lambda _: cast(None, bundle.write_bytes(b"new")))
-    monkeypatch.setattr(quorumdevice, "server_setup_step", lambda *_: certified)
+    monkeypatch.setattr(quorum_device, "server_setup_step", lambda *_: certified)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2", press="cat > ")]
     with pytest.raises(KeyboardInterrupt):
-        quorumdevice.add(Told(), RUNNING, hosts, {"host": "192.0.2.14", "algorithm": "ffsplit", "tls": "off"}, {})
+        quorum_device.add(Told(), RUNNING, hosts, {"host": "192.0.2.14", "algorithm": "ffsplit", "tls": "off"}, {})
     assert {host.settings.corosync_conf.read_text() for host in hosts} == {generate_corosync_conf("office", TWO)}
     assert not bundle.exists()
 
@@ -224,14 +224,14 @@ def test_corosync_conf_is_given_to_all_nodes_or_to_none(tmp_path: Path, monkeypa
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     monkeypatch.setattr(corosync_conf, "all_hosts", lambda _: hosts)
     monkeypatch.setattr(corosync_conf, "own_host", lambda _: hosts[0])
-    monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
+    monkeypatch.setattr(conf_updates, "check_machines", lambda *_: None)
     told = Told()
     corosync_conf.set_(session(told), ["totem.tokn", "5000"])
     assert "did you mean token?" in told[0] and "tokn: 5000" in hosts[0].settings.corosync_conf.read_text()
     files = [host.settings.corosync_conf.read_text() for host in hosts]
     object.__setattr__(hosts[1], "press", "cat > ")
     with pytest.raises(KeyboardInterrupt):
-        slower = conffile.plan_change(
+        slower = conf_updates.plan_change(
             told, hosts, hosts[0], lambda text: text.set("totem.token", "5000"), everywhere=True
         )
         execute_plan(slower, told)
@@ -241,11 +241,11 @@ def test_corosync_conf_is_given_to_all_nodes_or_to_none(tmp_path: Path, monkeypa
 def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
+    monkeypatch.setattr(conf_updates, "check_machines", lambda *_: None)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
     again = lambda text: text.set("totem.cluster_name", "shop")  # noqa: E731
-    execute_plan(conffile.plan_change(Told(), hosts, hosts[0], again, everywhere=True), Told())
+    execute_plan(conf_updates.plan_change(Told(), hosts, hosts[0], again, everywhere=True), Told())
     assert hosts[1].settings.corosync_conf.read_text() == generate_corosync_conf("shop", TWO)
 
 
@@ -348,7 +348,7 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
         },
     ).items():
         monkeypatch.setattr(cluster_join, name, work)
-    monkeypatch.setattr(conffile, "reload", lambda host: reloaded.append(host.name))
+    monkeypatch.setattr(conf_updates, "reload", lambda host: reloaded.append(host.name))
     again = JoinTarget(one, CorosyncText(full), ["192.0.2.12"], None)
     execute_plan(cluster_join.plan(RUNNING, Options(), again), Told())
     assert three.settings.corosync_conf.read_text() == full and reloaded == ["node1"]
@@ -410,9 +410,9 @@ def test_embedded_nodes_all_get_a_change_each_in_its_own_file(tmp_path: Path, mo
         host.settings.corosync_conf.write_text(
             generate_corosync_conf("office", TWO, logging=[f"logfile: {folder}/ring.log"])
         )
-    monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
+    monkeypatch.setattr(conf_updates, "check_machines", lambda *_: None)
     told = Told()
-    execute_plan(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.token", "5000")), told)
+    execute_plan(conf_updates.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.token", "5000")), told)
     assert "`corosync reload` applies it" in told[-1]
     for host in hosts:
         text = host.settings.corosync_conf.read_text()
@@ -424,7 +424,9 @@ def test_a_transport_is_not_promised_to_a_reload(tmp_path: Path, monkeypatch: py
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     for host in hosts:
         host.settings.corosync_conf.write_text(generate_corosync_conf("office", TWO, "udpu"))
-    monkeypatch.setattr(conffile, "check_machines", lambda *_: None)
+    monkeypatch.setattr(conf_updates, "check_machines", lambda *_: None)
     told = Told()
-    execute_plan(conffile.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.transport", "knet")), told)
+    execute_plan(
+        conf_updates.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.transport", "knet")), told
+    )
     assert "Stop all nodes together" in told[-1] and "reload" not in told[-1]

@@ -11,8 +11,8 @@ import shlex
 import pytest
 
 from hashell.grammar.parse.parser import CrmParser
+from hashell.shell.command_types import Command, Level
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Command, Level
 from hashell.shell.programs import PROGRAMS
 from tests.docs.walkthroughs import Walkthrough
 from tests.readme.reader import PAGES as TYPED

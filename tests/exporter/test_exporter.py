@@ -11,11 +11,11 @@ import pytest
 from prometheus_client import CollectorRegistry
 from prometheus_client.parser import text_string_to_metric_families
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import main, serve
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.values import set_option
+from hashell.grammar.edit.nvpairs import set_option
 from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster
 

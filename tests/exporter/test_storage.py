@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.exporter import drbd, programs, sbd
 from hashell.exporter.collector import ClusterCollector
 from hashell.settings import NodeSettings

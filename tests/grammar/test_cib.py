@@ -7,8 +7,8 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.roles import in_maintenance
-from hashell.grammar.edit.values import set_option
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selection import find_indirectly_affected
 

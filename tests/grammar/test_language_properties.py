@@ -16,9 +16,9 @@ from hashell.grammar.checks.config_file import check_text
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.objects import erase
-from hashell.grammar.lines import logical_lines, split_words
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.formatter import format_text
+from hashell.grammar.tokenizer import logical_lines, split_words
 from hashell.model.diagnostics import HashellError
 from tests.conformance.scheduler_runner import cases_dir
 from tests.grammar.language_profile import LANGUAGE

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.lines import LogicalLine, logical_lines, split_words
 from hashell.grammar.parse import fast_path
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.tree import KEYWORDS
+from hashell.grammar.syntax_tree import KEYWORDS
+from hashell.grammar.tokenizer import LogicalLine, logical_lines, split_words
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from tests.conformance import crm_vectors
@@ -116,7 +116,7 @@ WORDS = st.sampled_from([
 
 @given(st.sampled_from(["primitive", "group", "clone", "property", "node", "op_defaults"]), st.lists(WORDS, max_size=9))
 def test_any_words(keyword: str, texts: list[str]) -> None:
-    from hashell.grammar.lines import words_as_line
+    from hashell.grammar.tokenizer import words_as_line
 
     found = fast_path.parse_simple_statement(keyword, texts)
     if found is None:
@@ -154,7 +154,7 @@ def test_what_it_says_to_be_plain_survives_being_written(
 
 
 def _keyword(element: etree._Element) -> str:
-    from hashell.grammar.tree import keyword_of
+    from hashell.grammar.syntax_tree import keyword_of
 
     return keyword_of(element)
 

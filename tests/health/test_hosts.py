@@ -13,17 +13,17 @@ from lxml import etree
 
 from hashell.client.fencing.devices import FenceDevice, NodeFencing
 from hashell.client.hosts import Host
-from hashell.deploy.migration.releases import Release
-from hashell.health import consistency, devices, fencing, hosts, network
+from hashell.deploy.migration.version_skew import Release
+from hashell.health import consistency, fence_devices, fencing, hosts, network
 from hashell.health.context import Context
-from hashell.health.latent_faults import inspect_subject
 from hashell.health.mounts import list_mount_requirements
 from hashell.health.requirements import Requirement, Requirements, list_storage_requirements
 from hashell.health.results import Check, State
+from hashell.health.targeted_host_checks import inspect_subject
 from hashell.model.query import CibQuery
-from hashell.ra import systemtools
+from hashell.ra import tool_launchers
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.ring.lease import LeaseView
 from tests.health.conftest import Settle
 
@@ -60,7 +60,7 @@ def pretend_live(context: Context, **access: Host | str) -> Context:
 )
 def test_missing_tool_is_reported_until_it_is_installed(tmp_path: Path, resources: str, tool: str) -> None:
     assert tool in inspect(resources, tmp_path, "tools")[0]
-    systemtools.install(sys.executable, tmp_path)
+    tool_launchers.install(sys.executable, tmp_path)
     assert not inspect(resources, tmp_path, "tools")
 
 
@@ -119,8 +119,8 @@ def test_nothing_is_ok_for_all_nodes_while_one_is_unreachable(settle: Settle, mo
 def test_one_survivor_suffices_for_a_fence_device() -> None:
     device, bad, good = FenceDevice("power", "fence_x"), Check("d", State.PROBLEM, ""), Check("d", State.OK, "")
     target = NodeFencing("node1", (device,))
-    assert [check.state for check in devices.assess(target, {device: [bad, good]})] == [State.NOTE]
-    assert list(devices.assess(target, {device: [bad, bad]})) == [bad, bad]
+    assert [check.state for check in fence_devices.assess(target, {device: [bad, good]})] == [State.NOTE]
+    assert list(fence_devices.assess(target, {device: [bad, bad]})) == [bad, bad]
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 from lxml import etree
 
+from hashell.client.cluster_source import FileSource
 from hashell.client.diagnostics import failed
-from hashell.client.source import FileSource
 from hashell.exporter.health import HealthCollector
 from hashell.health import failover
 from hashell.health.context import Context, Scope

@@ -10,9 +10,9 @@ import pytest
 
 from hashell.model.events import Event, EventId, decode_line
 from hashell.stack.journal import send_record
-from hashell.stack.logfile import LineFormatter
+from hashell.stack.log_file import LineFormatter
 from hashell.stack.repeat_filter import RepeatFilter
-from hashell.status.history.logtext import Clock, LogLine, read_lines
+from hashell.status.history.log_parser import Clock, LogLine, read_lines
 
 
 def make_record(text: str, event: Event | None = None) -> logging.LogRecord:

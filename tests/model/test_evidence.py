@@ -9,9 +9,9 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.cib import acl
-from hashell.model.operation import Operation, OperationResult, evidence
+from hashell.model.operation import Operation, OperationResult, failure_records
 from hashell.model.operation.history import AgentTraits, record
-from hashell.model.text.excerpts import MAX_LENGTH, MAX_LINES, extract_excerpt, summarize
+from hashell.model.text.output_excerpts import MAX_LENGTH, MAX_LINES, extract_excerpt, summarize
 from hashell.ra.redaction import extract_evidence
 from hashell.status.board.recent_fencing import find_causes
 
@@ -27,7 +27,7 @@ def make_cib(*times: int) -> etree._Element:
         <status><failure_records/></status></cib>"""
     )
     for when in times:
-        cib[1][0].extend(evidence.build_record(fail("busy"), fail("hung", "start"), "n1", when))
+        cib[1][0].extend(failure_records.build_record(fail("busy"), fail("hung", "start"), "n1", when))
     return cib
 
 
@@ -60,20 +60,20 @@ def test_secrets_are_redacted_before_lines_are_cut() -> None:
 
 def test_output_is_not_attributed_to_a_later_result() -> None:
     entry = record(fail("busy"), "n1", "", AgentTraits())[0]
-    assert evidence.read_reason(entry) == "busy"
+    assert failure_records.read_reason(entry) == "busy"
     entry.attrib.update(record(replace(fail(""), call_id=9), "n1", "", AgentTraits())[0].attrib)
-    assert evidence.read_reason(entry) == ""
+    assert failure_records.read_reason(entry) == ""
 
 
 def test_denying_a_resource_hides_its_records() -> None:
     visible = acl.filter_readable(make_cib(1000), "guest", ())
     assert visible is not None and b"busy" not in etree.tostring(visible)
-    assert not list(evidence.read_records(visible, "n1"))
+    assert not list(failure_records.read_records(visible, "n1"))
 
 
 def test_the_oldest_records_are_surplus() -> None:
-    cib = make_cib(*range(evidence.MAX_RECORDS + 2))
-    assert cib.xpath(f"{evidence.SURPLUS_RECORDS}/@time") == ["0", "1"]
+    cib = make_cib(*range(failure_records.MAX_RECORDS + 2))
+    assert cib.xpath(f"{failure_records.SURPLUS_RECORDS}/@time") == ["0", "1"]
 
 
 def test_a_failure_explains_only_the_fencing_that_it_caused() -> None:

@@ -11,7 +11,7 @@ import pytest
 
 import hashell
 from hashell.client.diagnostics import UnreadableFile, failed
-from hashell.model.reasons import REASONS
+from hashell.model.error_reason_codes import REASONS
 
 KNOWN = [reason for reasons in REASONS.values() for reason in reasons]
 
@@ -32,7 +32,7 @@ def test_every_general_failure_names_a_catalogued_reason() -> None:
     users = {path: source for path, source in sources.items() if imports.search(source)}
     assert users
     sites = [f"{path}:{line}" for path, source in users.items() for line in find_unexplained_failures(source)]
-    assert not sites, 'pass reason="…" from hashell/model/reasons.py, or add one there'
+    assert not sites, 'pass reason="…" from hashell/model/error_reason_codes.py, or add one there'
 
 
 @pytest.mark.parametrize("call", ['failed("x")', 'failed("x", reason="typo")', 'CommandFailed(message="x")'])

@@ -19,16 +19,16 @@ from prometheus_client import CollectorRegistry
 
 from hashell import api
 from hashell.cli import main
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.exporter import health
+from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import ClusterCollector
-from hashell.exporter.families import corosync_families
 from hashell.exporter.main import build_parser as exporter
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
-from hashell.shell.commandline import option_names
 from hashell.shell.commandtable.root import root_level
+from hashell.shell.global_options import option_names
 from hashell.shell.simulate import build_parser as simulate
 from hashell.stack.hashelld import build_parser as hashelld
 from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION

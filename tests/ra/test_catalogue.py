@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
-from hashell.ra.bundled import ocf_path
+from hashell.ra.bundled_agents import ocf_path
 from hashell.ra.catalogue import hints_of, known_metadata, known_names, providers_of, summary_of
 
 

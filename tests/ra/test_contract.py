@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
 
-TYPES = bundled.ocf_types()
+TYPES = bundled_agents.ocf_types()
 
 
 def free_port() -> int:
@@ -62,7 +62,7 @@ async def test_metadata(settings: NodeSettings, kind: str) -> None:
 
 @pytest.mark.parametrize("kind", TYPES)
 def test_file_is_executable_and_xml_plain(kind: str) -> None:
-    path = bundled.AGENTS / "ocf" / kind
+    path = bundled_agents.AGENTS / "ocf" / kind
     assert path.stat().st_mode & 0o111 == 0o111
     text = path.read_text()
     start, end = text.index("<resource-agent"), text.index("</resource-agent>")
@@ -180,5 +180,5 @@ def test_pacemakers_agent_finds_what_ours_has_started_in_its_place(kind: str, te
     """Its packages may be installed while the service runs."""
     env = {"PATH": os.environ["PATH"], "HA_VARRUN": str(tmp_path), "HA_RSCTMP": str(tmp_path / "ours")}
     env |= {"OCF_RESOURCE_PROVIDER": "pacemaker", "OCF_RESOURCE_INSTANCE": "r1"}
-    subprocess.run([bundled.AGENTS / "ocf" / kind, "start"], env=env, check=True)
+    subprocess.run([bundled_agents.AGENTS / "ocf" / kind, "start"], env=env, check=True)
     assert (tmp_path / f"{kind}-r1.state").read_text() == text

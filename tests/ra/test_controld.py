@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.ra.bundled import TOOLS
+from hashell.ra.bundled_agents import TOOLS
 
 AGENT = TOOLS.parents[1] / "ra/agents/pacemaker/controld"
 OK, ERROR, MISCONFIGURED, NOT_RUNNING = 0, 1, 6, 7

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra import process

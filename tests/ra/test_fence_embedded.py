@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from hashell.model.agent_metadata import parse_metadata
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import FenceResult
 from hashell.ra.fence import FenceAgents
 from hashell.stack.embedded.layout import Plan
@@ -76,12 +76,12 @@ async def test_metadata() -> None:
     meta = parse_metadata(await agents.metadata("fence_embedded"), "stonith:fence_embedded")
     assert {"on", "off", "reboot", "status", "list", "monitor", "metadata"} == {a.name for a in meta.actions}
     assert [p.name for p in meta.parameters] == ["action", "plug", "base_dir", "restart"]
-    assert bundled.fence_types() == ["fence_embedded"]
+    assert bundled_agents.fence_types() == ["fence_embedded"]
 
 
 def test_command_line(tmp_path: Path) -> None:
     (tmp_path / "cluster.json").write_text(PLAN.to_json())
-    agent = bundled.fence_path("fence_embedded")
+    agent = bundled_agents.fence_path("fence_embedded")
     result = subprocess.run(
         [sys.executable, "-S", "-E", str(agent), "-o", "status", "-n", "node1", f"--base-dir={tmp_path}"],
         env={**os.environ, "HASHELL_PYTHON": sys.executable},

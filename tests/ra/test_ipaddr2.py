@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 
 SETUP = """set -e
 ip link set lo up; ip link add card type veth peer name wire; ip link set card up; ip link set wire up
@@ -22,7 +22,7 @@ WHERE = "ip -o addr show dev card to $OCF_RESKEY_ip | tr -s ' ' | cut -d' ' -f4"
 
 def in_namespace(script: str, tmp_path: Path, **params: str) -> list[str]:
     """The lines that a script prints; `act ACTION` in it prints the agent's return code."""
-    agent = bundled.ocf_path("hashell", "IPaddr2")
+    agent = bundled_agents.ocf_path("hashell", "IPaddr2")
     env = {
         "PATH": os.environ["PATH"] + ":/usr/sbin:/sbin",
         "HA_RSCTMP": str(tmp_path),
@@ -82,7 +82,7 @@ def test_nodes_without_such_a_network_are_told_apart(tmp_path: Path) -> None:
 #: Two nodes of a trial cluster, which share the card.
 TRIAL = """export HASHELL_EMBEDDED=1 HASHELL_ADDRESS_DIR=$HA_RSCTMP/owners
 node() { mkdir -p $HA_RSCTMP/$1; HA_RSCTMP=$HA_RSCTMP/$1 HASHELL_NODE=trial.$1 AGENT $2; echo $?; }
-""".replace("AGENT", str(bundled.ocf_path("hashell", "IPaddr2")))
+""".replace("AGENT", str(bundled_agents.ocf_path("hashell", "IPaddr2")))
 
 
 def test_of_the_nodes_of_a_trial_cluster_one_has_the_address(tmp_path: Path) -> None:

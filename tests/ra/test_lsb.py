@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import HashellError
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.lsb import LsbClass, parse_init_info

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.model.operation import OperationResult
-from hashell.ra import bundled
+from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
@@ -52,14 +52,14 @@ async def node(settings: NodeSettings, tmp_path: Path, monkeypatch: pytest.Monke
     await made.server.close()
 
 
-@pytest.mark.parametrize("agent", sorted(set(bundled.ocf_types("pacemaker")) - set(bundled.ocf_types())))
+@pytest.mark.parametrize("agent", sorted(set(bundled_agents.ocf_types("pacemaker")) - set(bundled_agents.ocf_types())))
 async def test_they_describe_themselves(node: Node, agent: str) -> None:
     metadata = await node.registry.metadata(AgentId("ocf", "pacemaker", agent))
     assert metadata.name == agent and metadata.shortdesc and metadata.longdesc
     assert all(parameter.shortdesc and parameter.longdesc for parameter in metadata.parameters)
     assert all(metadata.action(name) for name in ("start", "stop", "monitor", "meta-data", "validate-all"))
     assert (await node.run(agent, "no-such-action")).rc == 3
-    path = bundled.ocf_path("pacemaker", agent)
+    path = bundled_agents.ocf_path("pacemaker", agent)
     assert path is not None and path.stat().st_mode & 0o111 == 0o111
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.ra.bundled import AGENTS
+from hashell.ra.bundled_agents import AGENTS
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.registry import AgentRegistry
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder

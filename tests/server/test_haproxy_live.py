@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.supervisor.process_cleanup import marked_processes
 from tests.server.balancer import CHECK, run_balancer
 from tests.server.harness import wait_until
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring import agents
-from hashell.ra import systemtools
+from hashell.ra import tool_launchers
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
@@ -21,7 +21,7 @@ def test_ours_are_not_for_a_pacemaker_that_is_stopped(
     program = tmp_path / "pacemakerd"
     if installed:
         program.touch()
-    monkeypatch.setattr(systemtools, "is_real_tool", partial(systemtools.is_real_tool, directory=program.parent))
+    monkeypatch.setattr(tool_launchers, "is_real_tool", partial(tool_launchers.is_real_tool, directory=program.parent))
     nobody = NodeSettings(ipc_prefix=f"nobody-{tmp_path.name[-12:]}-")
     assert agents._has_bundled_agents(nobody) is not installed
     assert agents._has_bundled_agents(NodeSettings(ipc_prefix=nobody.ipc_prefix, embedded=True))

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from hashell.client.diagnostics import Warned
-from hashell.grammar.lines import logical_lines
+from hashell.grammar.tokenizer import logical_lines
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commit_preview import warn_of_duplicate_starts
 from hashell.shell.execute import run_line

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from hashell.authoring.candidates import Candidate
+from hashell.authoring.completion_candidates import Candidate
 from hashell.authoring.partial_input import split_partial
 from hashell.shell.completion import complete
-from hashell.shell.completionscripts import SHELLS, completion_script
-from hashell.shell.completionvalues import SessionValues
+from hashell.shell.completion_scripts import SHELLS, completion_script
+from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Session
 from tests.hashellcommand import Hashell
 

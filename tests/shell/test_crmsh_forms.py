@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.shell.topics import TOPICS
+from hashell.shell.help_topics import TOPICS
 from tests.hashellcommand import Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"

@@ -12,7 +12,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nodes, roles, values
+from hashell.grammar.edit import nodes, nvpairs, roles
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
 from hashell.shell.session import Session
@@ -54,7 +54,7 @@ def lose_node2(cib: etree._Element) -> None:
 @pytest.mark.parametrize(
     "edit",
     [
-        lambda cib: values.delete_parameter(cib, "web", "maintenance", tag="meta_attributes"),
+        lambda cib: nvpairs.delete_parameter(cib, "web", "maintenance", tag="meta_attributes"),
         lambda cib: roles.set_meta(cib, "web", "maintenance", "false", follow=True),
     ],
 )

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.status.ring.lease import LeaseView
-from hashell.status.simulation.record import Recorder, as_if_up
+from hashell.status.simulation.status_recorder import Recorder, as_if_up
 from tests.hashellcommand import Hashell
 
 

@@ -12,10 +12,10 @@ from lxml import etree
 from hashell.authoring.completion_cache import CompletionCache, Snapshot
 from hashell.authoring.highlighting import first_error_span, paint
 from hashell.grammar.configuration import Configuration
+from hashell.shell.command_types import Level
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Level
 from hashell.shell.highlight import highlight_spans
-from hashell.shell.promptreader import PromptReader
+from hashell.shell.prompt_cluster_reader import PromptReader
 from hashell.shell.session import Session
 from hashell.shell.toolbar import render_toolbar
 from tests.hashellcommand import Hashell
@@ -179,7 +179,7 @@ def test_nothing_is_read_for_a_key(knowledge: CompletionCache, monkeypatch: pyte
         "os.scandir",
         "os.listdir",
         "subprocess.Popen",
-        "hashell.client.file.CibFile.read",
+        "hashell.client.cib_file.CibFile.read",
     ):
         monkeypatch.setattr(place, closed)
     assert [complete(knowledge, root, root, line) for line in lines] == before

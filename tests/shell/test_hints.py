@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.lines import logical_lines
+from hashell.grammar.tokenizer import logical_lines
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.execute import run_line
 from hashell.shell.hints import adapt_hint_to_batch, adapt_hint_to_level

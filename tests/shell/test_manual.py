@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from hashell.shell.command_types import Command, iter_unique_levels
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.commandtypes import Command, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from tests.hashellcommand import CIB, Hashell
 from tests.lab.harness.examples import WALK, machine_examples

@@ -10,8 +10,8 @@ import pytest
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.shell.commandtable.root import root_level
+from hashell.shell.help_topics import find_topic
 from hashell.shell.session import Session
-from hashell.shell.topics import find_topic
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of

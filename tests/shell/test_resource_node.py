@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from hashell.client.file import CibFile
+from hashell.client.cib_file import CibFile
 from hashell.model.text.xml_format import pretty
 from hashell.shell.session import Session
 from hashell.status.board.views import Board, NodeView

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.api.action_edits import Action
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import parse
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from tests.hashellcommand import Hashell

@@ -149,7 +149,7 @@ def test_a_machine_in_no_cluster_is_told_how_to_begin(
 ) -> None:
     """`cluster start` would lead nowhere there, and says so, too."""
     own = NodeSettings(corosync_conf=tmp_path / "corosync.conf", run_dir=tmp_path, ipc_prefix="hnone-")
-    for module in ("hashell.client.source", "hashell.client.hosts", "hashell.deploy.node"):
+    for module in ("hashell.client.cluster_source", "hashell.client.hosts", "hashell.deploy.node"):
         monkeypatch.setattr(f"{module}.NodeSettings", lambda: own)
     for words in ("status", "cluster start", "cluster run true"):
         said = alone(*words.split()).err

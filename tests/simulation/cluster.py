@@ -16,12 +16,12 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.core import CibCore
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, QuorumChanged, ReloadConfig
 from hashell.stack.membership.totem.config import TotemConfig
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
 from hashell.stack.wire.attrd import messages as messages_of_attributes
 from hashell.stack.wire.cib import messages

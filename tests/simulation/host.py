@@ -11,7 +11,7 @@ from typing import Protocol
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent import AgentId

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.operation import Operation, TransitionKey
 from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.waits import check_waits
+from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.effects import AskCib, Effect, SendPeer
-from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.core import KnetCore
 from hashell.stack.membership.transport.knet.frames import DATA
 from hashell.stack.membership.transport.knet.link import Link
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.knet import config
 from tests.simulation.network import RingNetwork
 

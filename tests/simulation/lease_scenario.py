@@ -20,7 +20,7 @@ from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.network import RingNetwork
 
 TOKEN = 150

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
-from hashell.ra.address.guard import ORDERED_AT
+from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent import AgentJob
 from tests.simulation.disk import Disk
 from tests.simulation.replica import Replica

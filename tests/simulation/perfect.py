@@ -11,7 +11,7 @@ from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.model.request.apply import CibRequest as Request
 from hashell.model.request.apply import RequestContext, operation_kind, perform, perform_query
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.host import ControllerHost, Machine
 from tests.simulation.remotes import RemoteMachines

@@ -10,7 +10,7 @@ from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.cpg.messages import Mcast
 from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, QuorumChanged, Refused, SyncState
 from hashell.stack.membership.totem.packets import RingId
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 from tests.simulation.network import RingNetwork, converged
 
 GROUP = b"sim\0"

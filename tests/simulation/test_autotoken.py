@@ -8,7 +8,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.network import RingNetwork, converged
 
 TICK = 0.25

@@ -14,7 +14,7 @@ from copy import deepcopy
 import pytest
 from lxml.etree import SubElement
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.restart_recovery import values_path

@@ -9,7 +9,7 @@ import pytest
 
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.packets import ORF_TOKEN, PacketError
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
 from hashell.stack.membership.transport.knet.core import KnetCore
 from hashell.stack.membership.transport.knet.frames import KnetError

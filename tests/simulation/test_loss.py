@@ -11,7 +11,7 @@ from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import CpgConfchg, KeyChanged, NodelistChanged, QuorumChanged, VotesNodelist
 from hashell.stack.membership.lease_terms.core import KEYS
 from hashell.stack.membership.totem.config import TotemConfig
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import RingNetwork, converged
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.scheduler.invoke import Scheduling
+from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.status.board.build import build_board
 from hashell.status.board.notices import notices_of
 from hashell.status.why.explain import explain_resource

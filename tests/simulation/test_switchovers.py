@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.agent_codes import OcfCode
+from hashell.model.agent_result_codes import OcfCode
 from hashell.stack.crmd.executor import history
 from hashell.stack.crmd.join.dc import TAKES_ORDERS, DcJoin
 from hashell.status.why.explain import explain_resource

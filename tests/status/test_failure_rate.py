@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.file import CibFile
-from hashell.client.source import FileSource
+from hashell.client.cib_file import CibFile
+from hashell.client.cluster_source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.placement import ban, prefer
 from hashell.model.diagnostics import HashellError

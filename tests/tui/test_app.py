@@ -14,7 +14,7 @@ from textual.screen import Screen
 from textual.widgets import Label, OptionList
 from textual.worker import WorkerFailed
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import pretty
 from hashell.status.why.details import DetailReport
 from hashell.tui.actions import view_actions

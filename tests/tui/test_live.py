@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 from hashell.api.action_edits import Action
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.board.build import read_board
 from hashell.tui.app import Monitor
 from hashell.tui.changes.executor import ClusterChangeExecutor

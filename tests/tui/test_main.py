@@ -13,8 +13,8 @@ import pytest
 from lxml import etree
 
 from hashell.api.action_edits import Action
+from hashell.client.cluster_source import FileSource
 from hashell.client.diagnostics import Refused
-from hashell.client.source import FileSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse, pretty

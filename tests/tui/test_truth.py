@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.status.board.pending_starts import GRACE, group_pending_starts
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.panes.detail_pane import Beside
 from hashell.tui.panes.header import problems_text

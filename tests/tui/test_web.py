@@ -17,7 +17,7 @@ from textual_serve.server import Server
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
-from hashell.stack.interpreter import with_hashell_pythonpath
+from hashell.stack.python_invocation import with_hashell_pythonpath
 from hashell.tui.main import main
 from hashell.tui.web import PAGE, guarded_server
 from tests.status.clusters import cluster

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.stack.wire.access.table import TABLE
-from hashell.stack.wire.access.verdicts import AccessEntry, AllowedUsers
+from hashell.stack.wire.access.permission_rules import AccessEntry, AllowedUsers
+from hashell.stack.wire.access.permission_table import TABLE
 from tools.pages.markdown import GENERATED
 
 _INTRODUCTION = f"""# Permissions

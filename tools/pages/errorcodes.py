@@ -9,7 +9,7 @@ from pathlib import Path
 
 import hashell
 from hashell.model.diagnostics import Diagnostic
-from hashell.model.reasons import REASONS, derive_reason
+from hashell.model.error_reason_codes import REASONS, derive_reason
 from tools.pages.markdown import GENERATED, table
 
 _HEAD = f"""# Error codes

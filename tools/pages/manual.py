@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandline import USAGE
-from hashell.shell.commandtypes import Command, Level, iter_unique_levels
+from hashell.shell.command_types import Command, Level, iter_unique_levels
+from hashell.shell.global_options import USAGE
 from tools.pages.markdown import GENERATED
 
 #: Descriptions of the values of `Command.needs`.

@@ -7,10 +7,10 @@ from pathlib import Path
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.exporter import drbd, health, sbd
+from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import COLLECTOR_TIMEOUT, ClusterCollector
-from hashell.exporter.families import corosync_families
 from hashell.exporter.main import PORT
 from hashell.status.ring.view import LinkView, RingView, Votes
 from tools.pages.markdown import GENERATED, code_list, table

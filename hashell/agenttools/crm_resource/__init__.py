@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 
-from hashell.agenttools.cibaccess import read_cib, select_source
+from hashell.agenttools.cib_access import read_cib, select_source
 from hashell.agenttools.crm_resource.changes import perform_change
 from hashell.agenttools.crm_resource.queries import QUERIES
 from hashell.agenttools.errors import ToolError
@@ -12,7 +12,7 @@ from hashell.agenttools.nodes import require_node
 from hashell.agenttools.options import Options, duration
 from hashell.client.connect import open_cluster
 from hashell.grammar.cib import Cib
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings

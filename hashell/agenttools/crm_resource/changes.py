@@ -10,13 +10,13 @@ from lxml import etree
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
 from hashell.client.cluster import Cluster
-from hashell.client.source import find_source
+from hashell.client.cluster_source import find_source
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import placement, roles, values
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.edit import nvpairs, placement, roles
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 
 _WAIT_SECONDS = 3600.0
 _CLONES = ("clone", "master")
@@ -70,22 +70,22 @@ def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
 
 def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
     resource, name, report = cib.resource(base_name(given.resource)), given.operand, []
-    is_meta = values.find_pair(cib.top_of(resource), "meta_attributes", name) is not None
+    is_meta = nvpairs.find_pair(cib.top_of(resource), "meta_attributes", name) is not None
     if is_meta and given.tag == "instance_attributes" and given.command == "set-parameter" and not given.force:
         raise ToolError(f"{name} is set as a meta attribute; add --meta, or --force", ExitCode.MULTIPLE)
     for owner in _meta_owners(resource, name) if given.tag == "meta_attributes" and not given.force else [resource]:
         owner_id = owner.get("id", "")
         if _count_pairs(owner, given.tag, name) > 1:
             raise ToolError(f"{owner_id} sets {name} several times; use `hashell configure edit`", ExitCode.MULTIPLE)
-        old = values.find_pair(owner, given.tag, name)
+        old = nvpairs.find_pair(owner, given.tag, name)
         if given.command == "set-parameter":
-            values.set_parameter(cib, owner_id, name, given.parameter_value, tag=given.tag)
-            pair = values.find_pair(owner, given.tag, name)
+            nvpairs.set_parameter(cib, owner_id, name, given.parameter_value, tag=given.tag)
+            pair = nvpairs.find_pair(owner, given.tag, name)
             assert pair is not None
             in_set = f" set={next(pair.iterancestors()).get('id')}" if old is None else ""
             report.append(f"Set '{owner_id}' option: id={pair.get('id')}{in_set} name={name} value={pair.get('value')}")
         elif old is not None:
-            values.delete_parameter(cib, owner_id, name, tag=given.tag)
+            nvpairs.delete_parameter(cib, owner_id, name, tag=given.tag)
             report.append(f"Deleted '{owner_id}' option: id={old.get('id')} name={name}")
     if not report:
         raise ToolError(f"{name} is not set for {given.resource}", ExitCode.NOSUCH)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.tree import CHILD_REF, Statement, attributes
+from hashell.grammar.syntax_tree import CHILD_REF, Statement, attributes
 
 Element = etree._Element
 

@@ -13,9 +13,9 @@ from hashell.authoring.desired.runtime_settings import carry_over, list_volatile
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
-from hashell.grammar.edit.legacy import preserve_stored
+from hashell.grammar.edit.legacy_syntax_conversion import preserve_stored
 from hashell.grammar.edit.objects import keep_order
-from hashell.grammar.tree import CONTAINERS, PROPERTY_LIKE, Statement
+from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, Statement
 from hashell.model.cib.three_way_merge import are_elements_equal
 
 

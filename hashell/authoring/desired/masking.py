@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.authoring.desired.comparison import compute_signature
 from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import RESOURCES, attributes, detach
+from hashell.grammar.syntax_tree import RESOURCES, attributes, detach
 from hashell.model.secrets import HIDDEN, PLACEHOLDER, is_secret, redact_configuration
 
 Element = etree._Element

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
-from hashell.grammar.tree import Statement
+from hashell.grammar.syntax_tree import Statement
 from hashell.lightclass import dataclass
 from hashell.model.secrets import HIDDEN, is_secret, redact_configuration, redact_secret_argument
 from hashell.model.values.dates import format_local_time

@@ -7,7 +7,7 @@ import copy
 from lxml import etree
 
 from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.tree import CONTAINERS, RESOURCES, attributes
+from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, attributes
 from hashell.model.text.xml_format import canonical
 
 Element = etree._Element

@@ -26,7 +26,7 @@ from hashell.authoring.draft.command_log import (
 )
 from hashell.authoring.draft.conflicts import DraftConflict, describe_conflict
 from hashell.authoring.draft.differences import GONE, differences
-from hashell.authoring.draft.replacement import put_statements
+from hashell.authoring.draft.object_replacement import put_statements
 from hashell.authoring.draft.storage import DraftStore, ResumedDraft
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.authoring.workspace import Workspace, WorkspaceOptions, is_fatal
@@ -41,12 +41,12 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.three_way_merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
-from hashell.stack.localfiles import read_text
+from hashell.stack.local_files import read_text
 
 if TYPE_CHECKING:
     from hashell.authoring.agents import ClusterAgents
     from hashell.client.connection import Connection
-    from hashell.grammar.tree import Statement
+    from hashell.grammar.syntax_tree import Statement
 
 Element = etree._Element
 # The command recorded in the change history for a committed draft.

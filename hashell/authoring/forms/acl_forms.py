@@ -12,10 +12,10 @@ from hashell.authoring.forms.element_form import ElementForm, Slot, description_
 from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.lines import logical_lines
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.statements import permission_text
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
+from hashell.grammar.tokenizer import logical_lines
 from hashell.lightclass import dataclass
 
 Element = etree._Element

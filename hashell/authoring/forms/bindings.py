@@ -9,8 +9,8 @@ from typing import Protocol
 
 from lxml import etree
 
-from hashell.grammar.lines import quote_word
-from hashell.grammar.tree import CHILD_REF, detach
+from hashell.grammar.syntax_tree import CHILD_REF, detach
+from hashell.grammar.tokenizer import quote_word
 from hashell.lightclass import dataclass
 from hashell.model.values.scores import score
 

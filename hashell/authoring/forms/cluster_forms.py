@@ -12,7 +12,7 @@ from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.option_fields import FLAGS, option_field, pairs_slot
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import DEFAULT_SET_IDS, SECTIONS, keyword_of
+from hashell.grammar.syntax_tree import DEFAULT_SET_IDS, SECTIONS, keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.options.cluster import PROPERTIES, SET_BY_CLUSTER, newer_name
 from hashell.model.options.resources import CLONE_OPTIONS, OPERATION_OPTIONS, RESOURCE_OPTIONS

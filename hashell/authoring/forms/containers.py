@@ -12,7 +12,7 @@ from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.option_fields import option_slots, resource_options
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.options.resources import CLONE_OPTIONS
 

@@ -15,7 +15,7 @@ from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.render.clauses import Style
-from hashell.grammar.tree import SECTIONS
+from hashell.grammar.syntax_tree import SECTIONS
 from hashell.lightclass import dataclass
 
 Element = etree._Element

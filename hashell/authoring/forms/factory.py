@@ -12,7 +12,7 @@ from hashell.authoring.forms.wizard_forms import wizard_form
 from hashell.grammar.agents import AgentDirectory
 from hashell.grammar.cib import object_error
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import CONTAINERS, PROPERTY_LIKE, keyword_of
+from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, keyword_of
 
 # Prefix of the `new_form` argument that selects a wizard.
 WIZARD = "wizard:"

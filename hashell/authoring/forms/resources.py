@@ -16,7 +16,7 @@ from hashell.grammar.checks.addresses import find_virtual_ips, get_listen_parame
 from hashell.grammar.checks.values import kind_of
 from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import replace
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.model.options.resources import GUEST_OPTIONS

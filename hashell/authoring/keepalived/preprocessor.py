@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from hashell.client.diagnostics import CommandFailed, Warned
 from hashell.model.diagnostics import HashellError, Place
-from hashell.model.text.characters import diagnose_character, find_suspects
+from hashell.model.text.suspicious_characters import diagnose_character, find_suspects
 
 #: Takes a glob pattern and the including file; returns the name and text of each match.
 IncludeReader = Callable[[str, str], Sequence[tuple[str, str]]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
-from hashell.authoring.keepalived.instances import Instance
+from hashell.authoring.keepalived.vrrp_instances import Instance
 from hashell.grammar.render.quoting import name_value
 from hashell.model.values.ids import sanitize_id
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from hashell.authoring.keepalived.instances import HostConfiguration, Instance
-from hashell.authoring.keepalived.leftovers import report_leftovers
-from hashell.authoring.keepalived.pairing import pair_instances, report_conflicts
+from hashell.authoring.keepalived.instance_matching import pair_instances, report_conflicts
 from hashell.authoring.keepalived.reader import Item
 from hashell.authoring.keepalived.statements import ScriptWriter
+from hashell.authoring.keepalived.untranslated_settings import report_leftovers
+from hashell.authoring.keepalived.vrrp_instances import HostConfiguration, Instance
 from hashell.client.diagnostics import Warned, failed
 
 #: Prefixes of the top-level keywords that identify a keepalived configuration.

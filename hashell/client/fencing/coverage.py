@@ -19,11 +19,11 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
-from hashell.model.lease_policy.nodes import find_possibly_unclean, is_member
+from hashell.model.lease_policy.unclean_nodes import find_possibly_unclean, is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, has_watchdog_fencing, is_fencing_enabled
 from hashell.model.values.scalars import is_true
-from hashell.stack.stonithd.placement import users_of_devices
+from hashell.stack.stonithd.device_placement import users_of_devices
 
 Element = etree._Element
 Users = Mapping[str, Collection[str]]

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.node_kinds import NodeKind
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
+from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 if TYPE_CHECKING:
     from hashell.stack.wire.stonithd.operation import FenceOp

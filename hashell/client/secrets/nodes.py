@@ -8,8 +8,8 @@ from contextlib import suppress
 
 from lxml import etree
 
+from hashell.client.cluster_source import embedded_nodes
 from hashell.client.hosts import Host, local_hostname, read_local_conf
-from hashell.client.source import embedded_nodes
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes

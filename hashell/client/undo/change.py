@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from lxml import etree
 
 from hashell.client.diagnostics import ChangedSince
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.three_way_merge import (
     MergeConflict,

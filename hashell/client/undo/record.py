@@ -20,9 +20,9 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.client.login import describe_user
-from hashell.client.source import FileSource, Source
+from hashell.client.cluster_source import FileSource, Source
 from hashell.client.undo.change import Change, change_between, is_past
+from hashell.client.user_identity import describe_user
 from hashell.lightclass import replace
 from hashell.model.cib.three_way_merge import merge
 from hashell.model.cib.version import CibVersion

@@ -9,8 +9,8 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
-from hashell.grammar.edit.values import set_option
-from hashell.model.rolling_markers import RollingMarker, build_marker_id, is_marker_id
+from hashell.grammar.edit.nvpairs import set_option
+from hashell.model.rolling_upgrade_markers import RollingMarker, build_marker_id, is_marker_id
 from hashell.model.values.scalars import is_true
 
 

@@ -16,9 +16,9 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.deploy.events import ProgressCallback, note
-from hashell.deploy.migration import stacks
-from hashell.deploy.migration.stacks import HASHELL, Stack
-from hashell.stack.interpreter import python_command
+from hashell.deploy.migration import stack_control
+from hashell.deploy.migration.stack_control import HASHELL, Stack
+from hashell.stack.python_invocation import python_command
 
 _SECONDS = 600.0
 FILES = "find hashell -name '*.py' | LC_ALL=C sort | xargs sha256sum"
@@ -55,7 +55,7 @@ def wheel_digest(wheel: Path) -> str:
 def runs_installed_release(host: Host) -> bool:
     """Return whether the node was started after the installed files last changed. Raises HashellError."""
     since = "systemctl show -p ActiveEnterTimestamp --value hashelld.service"
-    newer = stacks.run_serialized(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
+    newer = stack_control.run_serialized(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
     if newer.returncode == 9:
         raise failed(
             f"{host.name}: cannot locate the hashelld executable",
@@ -82,11 +82,13 @@ class InstallWheel:
         return (
             self._is_installed(host)
             and runs_installed_release(host)
-            and stacks.query_units(host).runs_exclusively(HASHELL)
+            and stack_control.query_units(host).runs_exclusively(HASHELL)
         )
 
     def _is_installed(self, host: Host) -> bool:
-        return stacks.run_serialized(host, f"{_FIND}{FILES} | sha256sum").stdout.decode().split()[:1] == [self._digest]
+        return stack_control.run_serialized(host, f"{_FIND}{FILES} | sha256sum").stdout.decode().split()[:1] == [
+            self._digest
+        ]
 
     def prepare(self, host: Host, _tell: ProgressCallback) -> None:
         """Copy the wheel, back up the running installation, and check dependencies with a pip dry run."""
@@ -100,9 +102,9 @@ class InstallWheel:
         )
 
     def do(self, host: Host, tell: ProgressCallback) -> None:
-        stacks.stop(host)
+        stack_control.stop(host)
         self._install(host, tell)
-        stacks.start(host, HASHELL)
+        stack_control.start(host, HASHELL)
 
     def _install(self, host: Host, tell: ProgressCallback) -> None:
         if self._is_installed(host):
@@ -118,11 +120,11 @@ class InstallWheel:
 
     def undo(self, host: Host) -> None:
         kept = shlex.quote(str(self._backup_path(host)))
-        stacks.stop(host)
+        stack_control.stop(host)
         self._run_checked(
             host, f"rm -rf hashell hashell-*.dist-info && tar -xzf {kept}", "cannot restore the previous release"
         )
-        stacks.start(host, HASHELL)
+        stack_control.start(host, HASHELL)
 
     def _wheel_path(self, host: Host) -> Path:
         return host.settings.state_dir / "migration" / self._wheel.name
@@ -131,7 +133,7 @@ class InstallWheel:
         return host.settings.state_dir / "migration" / "hashell-before.tar.gz"
 
     def _run_checked(self, host: Host, command: str, problem: str) -> None:
-        result = stacks.run_serialized(host, _FIND + _NOT_PACKAGED + command, _SECONDS)
+        result = stack_control.run_serialized(host, _FIND + _NOT_PACKAGED + command, _SECONDS)
         if result.returncode == 9:
             raise failed(
                 f"{host.name}: hashelld was not installed by pip",

@@ -11,12 +11,12 @@ from typing import Protocol
 
 from hashell.client.hosts import Host
 from hashell.deploy.events import ProgressCallback, note
-from hashell.deploy.migration import cib_markers, stacks
+from hashell.deploy.migration import cib_markers, stack_control
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_drained, wait_online
 from hashell.deploy.migration.saved_job import RollingJob
-from hashell.deploy.migration.stacks import Stack
+from hashell.deploy.migration.stack_control import Stack
 from hashell.deploy.plan import Plan, Step
-from hashell.model.rolling_markers import RollingMarker
+from hashell.model.rolling_upgrade_markers import RollingMarker
 
 
 class NodeOperation(Protocol):
@@ -65,7 +65,7 @@ def _drain_node(
     cluster: MonitoredCluster, host: Host, work: NodeOperation, turn: RollingMarker, tell: ProgressCallback
 ) -> None:
     """Put the node in standby and wait for its resources to move, unless it is stopped or already changed."""
-    if stacks.query_units(host).stack is None or work.is_done(host):
+    if stack_control.query_units(host).stack is None or work.is_done(host):
         return
     name = host.name
     if cluster.movable(name):
@@ -88,7 +88,9 @@ def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: Pr
 
 def _roll_back(cluster: MonitoredCluster, host: Host, work: NodeOperation) -> None:
     """Roll back the change and wait for the node to rejoin, unless the node is still untouched."""
-    if work.before(host) is not work.after(host) and stacks.query_units(host).runs_exclusively(work.before(host)):
+    if work.before(host) is not work.after(host) and stack_control.query_units(host).runs_exclusively(
+        work.before(host)
+    ):
         return
     work.undo(host)
     wait_online(cluster, host.name)

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 
 from hashell.client.diagnostics import CommandFailed, Note, Warned
-from hashell.deploy.migration.facts import Facts
-from hashell.deploy.migration.stacks import HASHELL, Stack
-from hashell.deploy.ring.check import conf_warnings, validate_conf
+from hashell.deploy.migration.host_facts import Facts
+from hashell.deploy.migration.stack_control import HASHELL, Stack
+from hashell.deploy.ring.conf_validation import conf_warnings, validate_conf
 from hashell.grammar.cib import Cib, object_id
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.cib.node_kinds import remote_nodes
@@ -22,10 +22,10 @@ from hashell.model.query import Agent, CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_watchdog_fencing, is_fencing_enabled
 from hashell.model.release import FEATURE_SET, VERSION
 from hashell.model.values.scalars import is_true
-from hashell.ra.bundled import PROVIDER, fence_path, ocf_path
+from hashell.ra.bundled_agents import PROVIDER, fence_path, ocf_path
 from hashell.ra.environment import DEFAULT_PATH
 from hashell.ra.fence import candidate_paths, pacemaker_candidate_paths
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.stonithd.self_fencing import AGENT as WATCHDOG_AGENT
 
 _LEAST_FREE = 100  #: MiB

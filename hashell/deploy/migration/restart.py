@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from hashell.client.hosts import Host
 from hashell.deploy.events import ProgressCallback
-from hashell.deploy.migration import stacks
+from hashell.deploy.migration import stack_control
 from hashell.deploy.migration.install_wheel import runs_installed_release
-from hashell.deploy.migration.stacks import HASHELL, Stack
+from hashell.deploy.migration.stack_control import HASHELL, Stack
 
 
 class Restart:
@@ -21,15 +21,15 @@ class Restart:
 
     def is_done(self, host: Host) -> bool:
         """Return whether the node runs the installed release, or runs Pacemaker and so needs no restart."""
-        stack = stacks.query_units(host).stack
+        stack = stack_control.query_units(host).stack
         return stack is not None and (stack is not HASHELL or runs_installed_release(host))
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
         """Do nothing; all work happens after the node has stopped."""
 
     def do(self, host: Host, _tell: ProgressCallback) -> None:
-        stacks.stop(host)
-        stacks.start(host, HASHELL)
+        stack_control.stop(host)
+        stack_control.start(host, HASHELL)
 
     def undo(self, host: Host) -> None:
-        stacks.start(host, HASHELL)
+        stack_control.start(host, HASHELL)

@@ -10,16 +10,16 @@ from hashell.client.cluster import Cluster
 from hashell.client.hosts import Host, local_or_first, map_hosts
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.migration import cib_markers, saved_job, stacks
+from hashell.deploy.migration import cib_markers, saved_job, stack_control
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_healthy
 from hashell.deploy.migration.node_plan import NodeOperation, plan
 from hashell.deploy.migration.saved_job import RollingJob
 from hashell.deploy.plan import execute_plan
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
-from hashell.model import rolling_markers
+from hashell.model import rolling_upgrade_markers
 from hashell.model.diagnostics import HashellError
-from hashell.model.rolling_markers import RollingMarker
+from hashell.model.rolling_upgrade_markers import RollingMarker
 
 
 def finish_interrupted(
@@ -117,7 +117,7 @@ def _change_node(
 
 
 async def _nodes_marked_standby(cluster: Cluster) -> list[str]:
-    return rolling_markers.in_standby(await cluster.cib())
+    return rolling_upgrade_markers.in_standby(await cluster.cib())
 
 
 def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
@@ -161,7 +161,7 @@ def _maintenance(tell: ProgressCallback, cluster: MonitoredCluster, ordered: Rol
 
 
 async def _is_left_in_maintenance(cluster: Cluster) -> bool:
-    return rolling_markers.in_maintenance(await cluster.cib())
+    return rolling_upgrade_markers.in_maintenance(await cluster.cib())
 
 
 def describe(hosts: Sequence[Host]) -> str:
@@ -169,7 +169,7 @@ def describe(hosts: Sequence[Host]) -> str:
 
     def one(host: Host) -> str:
         with suppress(HashellError):
-            stack = stacks.query_units(host).stack
+            stack = stack_control.query_units(host).stack
             return f"{host.name} {f'runs {stack.title}' if stack is not None else 'is stopped'}"
         return f"{host.name} is unreachable"
 

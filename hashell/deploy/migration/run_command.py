@@ -11,8 +11,8 @@ from contextlib import suppress
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.deploy.events import ProgressCallback, note
-from hashell.deploy.migration import stacks
-from hashell.deploy.migration.stacks import HASHELL, Stack
+from hashell.deploy.migration import stack_control
+from hashell.deploy.migration.stack_control import HASHELL, Stack
 from hashell.model.diagnostics import HashellError
 
 _SECONDS = 7200.0
@@ -36,26 +36,26 @@ class RunCommand:
 
         `preflight.check_boot_units` has verified that it is the one that was running.
         """
-        return stacks.query_units(host).starting or HASHELL
+        return stack_control.query_units(host).starting or HASHELL
 
     before = after
 
     def is_done(self, host: Host) -> bool:
         ran, boot = self._read_boot_ids(host)
-        return bool(ran) and not (self._reboot and ran == boot) and stacks.query_units(host).stack is not None
+        return bool(ran) and not (self._reboot and ran == boot) and stack_control.query_units(host).stack is not None
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
         """Do nothing; all work happens after the node has stopped."""
 
     def do(self, host: Host, tell: ProgressCallback) -> None:
-        stacks.stop(host)
+        stack_control.stop(host)
         self._run(host, tell)
-        stacks.start(host, self.after(host))
+        stack_control.start(host, self.after(host))
 
     def _run(self, host: Host, tell: ProgressCallback) -> None:
         ran, boot = self._read_boot_ids(host)
         if not ran:
-            result = stacks.run_serialized(host, self._command, _SECONDS)
+            result = stack_control.run_serialized(host, self._command, _SECONDS)
             if result.returncode:
                 said = last_line(result.stderr or result.stdout)
                 raise failed(
@@ -75,7 +75,7 @@ class RunCommand:
 
     def undo(self, host: Host) -> None:
         """Start the node again. The command's effects cannot be rolled back."""
-        stacks.start(host, self.before(host))
+        stack_control.start(host, self.before(host))
 
     def _marker_path(self, host: Host) -> str:
         return shlex.quote(str(host.settings.state_dir / "migration" / f"ran-{self._ident}"))
@@ -83,7 +83,7 @@ class RunCommand:
     def _read_boot_ids(self, host: Host) -> tuple[str, str]:
         """Return the boot ID under which the command succeeded ("" if it has not) and the current boot ID."""
         said = (
-            stacks.run_serialized(host, f"cat {self._marker_path(host)} 2>/dev/null || echo; cat {_BOOT}")
+            stack_control.run_serialized(host, f"cat {self._marker_path(host)} 2>/dev/null || echo; cat {_BOOT}")
             .stdout.decode()
             .split("\n")
         )
@@ -91,7 +91,9 @@ class RunCommand:
 
     def _record_success(self, host: Host, boot: str) -> None:
         place = self._marker_path(host)
-        result = stacks.run_serialized(host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}")
+        result = stack_control.run_serialized(
+            host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}"
+        )
         if result.returncode:
             raise failed(f"{host.name}: {last_line(result.stderr)}", "free some space in /var", reason="cannot-write")
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from hashell.client.hosts import Host
 from hashell.deploy.events import ProgressCallback
-from hashell.deploy.machines.unit import prepare
-from hashell.deploy.migration import stacks
-from hashell.deploy.migration.stacks import HASHELL, Stack, other_than
+from hashell.deploy.machines.system_integration import prepare
+from hashell.deploy.migration import stack_control
+from hashell.deploy.migration.stack_control import HASHELL, Stack, other_than
 
 
 class SwitchStack:
@@ -23,14 +23,14 @@ class SwitchStack:
         return self._before
 
     def is_done(self, host: Host) -> bool:
-        return stacks.query_units(host).runs_exclusively(self._after)
+        return stack_control.query_units(host).runs_exclusively(self._after)
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
         if self._after is HASHELL:
             prepare(tell, host)
 
     def do(self, host: Host, _tell: ProgressCallback) -> None:
-        stacks.exchange(host, self._after)
+        stack_control.exchange(host, self._after)
 
     def undo(self, host: Host) -> None:
-        stacks.exchange(host, self._before)
+        stack_control.exchange(host, self._before)

@@ -14,22 +14,22 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, parse_ssh_host
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
-from hashell.deploy.machines import sshkeys
+from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import is_port_open, resolve_address
-from hashell.deploy.machines.unit import open_firewall
+from hashell.deploy.machines.system_integration import open_firewall
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.remotes import connection, credentials, fencing, remote_host
 from hashell.deploy.remotes.credentials import Credentials
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.deploy.remotes.settings import PORT, Settings
-from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.deploy.secrets.provisioning import plan_provisioning
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.node_kinds import DEFAULT_PORT, NodeKind, RemoteNode, remote_nodes
 from hashell.model.cib.secret_references import can_run_remotely, required_secrets
-from hashell.model.text.characters import check_lines
 from hashell.model.text.decoding import encode_text
+from hashell.model.text.suspicious_characters import check_lines
 
 _PORT_SECONDS = 20.0
 _POLL_SECONDS = 0.2
@@ -91,7 +91,7 @@ def inspect_candidate(
     """Inspect the host and the cluster. Raises HashellError if the host cannot become a remote node."""
     host = parse_ssh_host(options.host)
     config = configuration(running)
-    sshkeys.ensure_login(tell, host, terminal=options.terminal)
+    ssh_keys.ensure_login(tell, host, terminal=options.terminal)
     found = remote_host.inspect_host(host)
     for warning in check_lines(found.settings.text, f"{host.name}: pacemaker settings", refuse=False):
         tell(warning)

@@ -7,11 +7,11 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.machines.unit import write_unit
+from hashell.deploy.machines.system_integration import write_unit
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text
-from hashell.stack.envfiles import find_settings
+from hashell.stack.sysconfig_files import find_settings
 
 # systemd unit by program name, hashell's first.
 SERVICES = {"hashell-remoted": "hashell-remoted", "pacemaker-remoted": "pacemaker_remote"}

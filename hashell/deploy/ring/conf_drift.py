@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
 from hashell.client.hosts import Host, local_or_first, map_hosts
-from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 # The sections that must match on all nodes, and the one key in them that may differ.
 _SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"

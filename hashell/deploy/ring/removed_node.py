@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
 from hashell.client.hosts import Host, all_hosts, map_hosts
-from hashell.deploy.ring.conffile import read_cluster_conf
+from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 # Seconds to wait for the other nodes. Short, because a lone node usually cannot reach them.
 _TIMEOUT_SECONDS = 3.0

@@ -11,8 +11,8 @@ from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.edit import objects, values
-from hashell.grammar.tree import detach
+from hashell.grammar.edit import nvpairs, objects
+from hashell.grammar.syntax_tree import detach
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
 from hashell.model.values.durations import interval_ms
@@ -36,7 +36,7 @@ def devices_without_target_role(running: LocalCluster) -> list[str]:
     return [
         e.get("id", "")
         for e in fencing_devices(found.root)
-        if values.find_pair(e, "meta_attributes", "target-role") is None
+        if nvpairs.find_pair(e, "meta_attributes", "target-role") is None
     ]
 
 
@@ -45,7 +45,7 @@ def hold(running: LocalCluster, names: Sequence[str]) -> None:
 
     def work(cib: Cib) -> None:
         for name in names:
-            values.set_parameter(cib, name, "target-role", "Stopped", tag="meta_attributes")
+            nvpairs.set_parameter(cib, name, "target-role", "Stopped", tag="meta_attributes")
 
     if names:
         running.ask(lambda cluster: cluster.change(work))
@@ -54,8 +54,8 @@ def hold(running: LocalCluster, names: Sequence[str]) -> None:
 def release(running: LocalCluster, held: Sequence[str]) -> None:
     def work(cib: Cib) -> None:
         for name in held:
-            if values.find_pair(cib.resource(name), "meta_attributes", "target-role") is not None:  # set by `hold`
-                values.delete_parameter(cib, name, "target-role", tag="meta_attributes", keep=False)
+            if nvpairs.find_pair(cib.resource(name), "meta_attributes", "target-role") is not None:  # set by `hold`
+                nvpairs.delete_parameter(cib, name, "target-role", tag="meta_attributes", keep=False)
 
     if held:
         running.ask(lambda cluster: cluster.change(work))
@@ -71,7 +71,7 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
 
     def work(cib: Cib) -> None:
         for name in existing:
-            values.set_parameter(cib, name, "devices", devices)
+            nvpairs.set_parameter(cib, name, "devices", devices)
             _set_race(cib, name, race)
 
     if existing:
@@ -91,11 +91,11 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
 
 def _set_race(cib: Cib, name: str, race: int) -> None:
     """Set pcmk_delay_max for a two-node cluster and remove it otherwise. A custom value is kept."""
-    pair = values.find_pair(cib.resource(name), "instance_attributes", _DELAY)
+    pair = nvpairs.find_pair(cib.resource(name), "instance_attributes", _DELAY)
     if race and _DELAY not in cib.query.parameters(cib.resource(name)):
-        values.set_parameter(cib, name, _DELAY, f"{race}s")
+        nvpairs.set_parameter(cib, name, _DELAY, f"{race}s")
     elif not race and pair is not None and pair.get("value") == f"{RACE_SECONDS}s":
-        values.delete_parameter(cib, name, _DELAY)
+        nvpairs.delete_parameter(cib, name, _DELAY)
 
 
 def delete_devices(tell: ProgressCallback, running: LocalCluster) -> None:
@@ -113,7 +113,7 @@ def delete_devices(tell: ProgressCallback, running: LocalCluster) -> None:
             detach(pair)
         last[:] = [not has_fencing_method(config.query)]
         if last[0]:
-            values.set_option(config, "stonith-enabled", "false")
+            nvpairs.set_option(config, "stonith-enabled", "false")
         cib.root = config.root
 
     if not fencing_devices(running.ask(lambda cluster: cluster.cib())):
@@ -133,8 +133,8 @@ def set_crashdump(running: LocalCluster, *, wanted: bool) -> None:
     def work(cib: Cib) -> None:
         for name in [found.get("id", "") for found in fencing_devices(cib.root)]:
             if wanted:
-                values.set_parameter(cib, name, _CRASHDUMP, "1")
-            elif values.find_pair(cib.resource(name), "instance_attributes", _CRASHDUMP) is not None:
-                values.delete_parameter(cib, name, _CRASHDUMP)
+                nvpairs.set_parameter(cib, name, _CRASHDUMP, "1")
+            elif nvpairs.find_pair(cib.resource(name), "instance_attributes", _CRASHDUMP) is not None:
+                nvpairs.delete_parameter(cib, name, _CRASHDUMP)
 
     running.ask(lambda cluster: cluster.change(work))

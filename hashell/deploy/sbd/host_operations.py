@@ -11,14 +11,14 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.deploy.events import ProgressCallback, note
-from hashell.deploy.machines.unit import UNIT
+from hashell.deploy.machines.system_integration import UNIT
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text, encode_text
-from hashell.stack.envfiles import find_settings
 from hashell.stack.supervisor.startup_checks import WITH_SBD
+from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.sbd import read_variables
-from hashell.stack.watchdog.variables import Variables
+from hashell.stack.watchdog.sbd_config_file import Variables
 
 _SBD_PART = Path("/etc/systemd/system/sbd.service.d/hashelld.conf")
 _MODULE = Path("/etc/modules-load.d/hashell-watchdog.conf")

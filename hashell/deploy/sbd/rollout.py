@@ -19,9 +19,9 @@ from hashell.deploy.transaction import all_or_nothing
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.stack.corosyncconf.parser import parse_conf
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.membership.effective_config import compute_totem_values
-from hashell.stack.watchdog.variables import Variables
+from hashell.stack.watchdog.sbd_config_file import Variables
 
 
 def plan(running: LocalCluster, hosts: Sequence[Host], setup: Setup, *, crashdump: bool | None = None) -> Plan:

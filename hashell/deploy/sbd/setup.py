@@ -12,11 +12,11 @@ from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.characters import check_lines
 from hashell.model.text.decoding import decode_text
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.model.text.suspicious_characters import check_lines
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.watchdog.sbd import SCHEMAS
-from hashell.stack.watchdog.variables import Variables
+from hashell.stack.watchdog.sbd_config_file import Variables
 
 WATCHDOG_DEVICE, CRASHDUMP = "watchdog-device", "crashdump-watchdog-timeout"
 

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import values
+from hashell.grammar.edit import nvpairs
 from hashell.lightclass import dataclass
 from hashell.model.cib.secret_references import Secret, effective_pairs, find_owner, required_secrets
 from hashell.model.query import CibQuery
@@ -110,11 +110,11 @@ class Parameter:
             pair.set("value", value)
         if not pairs:
             self.delete(cib)  # a reference to another nvpair cannot take a value
-            values.set_pair(cib, owner, f"{self.owner}-{_TAG}", self.name, value, tag=_TAG, own_set=True)
+            nvpairs.set_pair(cib, owner, f"{self.owner}-{_TAG}", self.name, value, tag=_TAG, own_set=True)
 
     def delete(self, cib: Cib) -> None:
         """Remove this parameter from its resource or template. Raises HashellError."""
-        values.delete_pair(self.require_owner(cib), _TAG, self.name, keep=True)
+        nvpairs.delete_pair(self.require_owner(cib), _TAG, self.name, keep=True)
 
     def _primitives(self, cib: Element) -> list[Element]:
         owner = find_owner(cib, self.owner)

@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.roles import enclosing_clone
-from hashell.grammar.sentences.phrases import sentence
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.sentences.constraint_descriptions import sentence
+from hashell.grammar.syntax_tree import RESOURCES
 
 Element = etree._Element
 _ALWAYS = ("INFINITY", "+INFINITY", "1000000")

@@ -10,7 +10,7 @@ from hashell.grammar.agents import AgentInfo
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query.fencing import (

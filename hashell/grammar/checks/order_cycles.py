@@ -16,7 +16,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import OrderCycle
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.values.scalars import boolean
 
 Element = etree._Element

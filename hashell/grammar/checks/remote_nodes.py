@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import Diagnostic
 

@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.schema import UnknownReference, find_cib_problems
 from hashell.model.schema.elements import find_element_errors

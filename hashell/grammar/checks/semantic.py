@@ -31,8 +31,8 @@ from hashell.grammar.checks.fencing import (
     check_topology,
     check_watchdog_fencing,
 )
-from hashell.grammar.checks.old_pacemaker import check_old_pacemaker_values
 from hashell.grammar.checks.order_cycles import find_order_cycles
+from hashell.grammar.checks.pacemaker_escaping_bug import check_old_pacemaker_values
 from hashell.grammar.checks.references import find_ignored_references
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.storage_order import check_storage_order
@@ -46,7 +46,7 @@ from hashell.grammar.checks.values import (
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import Agent

@@ -8,7 +8,7 @@ from hashell.grammar.agents import resolve_provider
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import StatementFault
 from hashell.grammar.ids import IdStore
-from hashell.grammar.tree import PROPERTY_LIKE, Statement
+from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement
 from hashell.model.diagnostics import HashellError
 
 Element = etree._Element

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit.objects import delete
-from hashell.grammar.tree import detach, keyword_of
+from hashell.grammar.syntax_tree import detach, keyword_of
 
 Element = etree._Element
 

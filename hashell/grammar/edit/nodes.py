@@ -5,8 +5,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.values import delete_pair, set_pair
-from hashell.grammar.tree import detach
+from hashell.grammar.edit.nvpairs import delete_pair, set_pair
+from hashell.grammar.syntax_tree import detach
 
 Element = etree._Element
 
@@ -31,7 +31,8 @@ def set_node_attribute(
 def enable_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     """Set a permanent node attribute to "on", and remove any transient value that could override it.
 
-    In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
+    In a live cluster only the attribute manager can remove the transient value: see
+    `hashell.client.transient_attributes`.
     """
     set_node_attribute(cib, name, attribute, "on")
     set_transient(cib.root, name, attribute, None)
@@ -40,7 +41,8 @@ def enable_node_attribute(cib: Cib, name: str, attribute: str) -> None:
 def clear_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     """Delete both the permanent and the transient value of a node attribute.
 
-    In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
+    In a live cluster only the attribute manager can remove the transient value: see
+    `hashell.client.transient_attributes`.
     """
     set_node_attribute(cib, name, attribute, None)
     set_transient(cib.root, name, attribute, None)

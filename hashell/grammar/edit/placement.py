@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, object_error
 from hashell.grammar.edit.roles import enclosing_clone
-from hashell.grammar.tree import RESOURCES, detach
+from hashell.grammar.syntax_tree import RESOURCES, detach
 from hashell.model.values.dates import add_units, from_epoch
 
 Element = etree._Element

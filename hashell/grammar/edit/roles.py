@@ -5,8 +5,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.cib import Cib, object_error
-from hashell.grammar.edit.values import add_pair, delete_pair, set_pair, set_parameter
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.edit.nvpairs import add_pair, delete_pair, set_pair, set_parameter
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.values.scalars import boolean
 
 Element = etree._Element

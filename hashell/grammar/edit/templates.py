@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.cib import Cib, object_error
-from hashell.grammar.tree import attributes
+from hashell.grammar.syntax_tree import attributes
 
 Element = etree._Element
 _SETS = ("instance_attributes", "meta_attributes", "utilization")

@@ -21,7 +21,7 @@ from hashell.grammar.parse.terminals import (
     with_description,
     word,
 )
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 
 # Shortcut -> (number of required arguments, XPath template, suffix template for the optional argument).
 _SHORTCUTS: dict[str, tuple[int, str, str]] = {

@@ -20,7 +20,7 @@ from hashell.grammar.parse.terminals import (
     with_description,
     word,
 )
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 
 
 def _brace(char: str) -> Parser:

@@ -25,7 +25,7 @@ from hashell.grammar.parse.terminals import (
     split_marks,
     word,
 )
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 from hashell.model.values.scalars import boolean as parse_boolean
 from hashell.model.values.scalars import is_true
 

@@ -11,7 +11,7 @@ import re
 from typing import Any
 
 from hashell.grammar.agents import agent_attributes
-from hashell.grammar.tree import CHILD_REF, Elem
+from hashell.grammar.syntax_tree import CHILD_REF, Elem
 from hashell.model.query.agents import is_fence_agent
 
 #: Words after `op NAME` that become attributes of <op>; all others are instance attributes of the operation.

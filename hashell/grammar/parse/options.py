@@ -21,7 +21,7 @@ from hashell.grammar.parse.terminals import (
     split_marks,
     word,
 )
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 
 _MAX_FENCING_INDEX = 9
 

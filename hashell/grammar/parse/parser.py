@@ -19,10 +19,9 @@ from hashell.grammar.diagnostics import (
     XmlFault,
     diagnose_error_limit,
 )
-from hashell.grammar.lines import LogicalLine, Word, check_length, iter_lines, split_words
-from hashell.grammar.parse.characters import check_characters
+from hashell.grammar.parse.character_checks import check_characters
 from hashell.grammar.parse.fast_path import parse_simple_statement
-from hashell.grammar.tree import (
+from hashell.grammar.syntax_tree import (
     CHILD_REF,
     CONTAINERS,
     KEYWORDS,
@@ -33,6 +32,7 @@ from hashell.grammar.tree import (
     keyword_of_xml,
     xml_safe,
 )
+from hashell.grammar.tokenizer import LogicalLine, Word, check_length, iter_lines, split_words
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.text.input_limits import MAX_ERRORS

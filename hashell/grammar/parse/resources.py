@@ -27,7 +27,7 @@ from hashell.grammar.parse.terminals import (
     with_description,
     word,
 )
-from hashell.grammar.tree import CHILD_REF, Elem
+from hashell.grammar.syntax_tree import CHILD_REF, Elem
 
 _AGENT = "an agent ([class:[provider:]]type) or @template"
 _BODY = "params, meta, utilization, operations, op or the end of the statement"

@@ -24,7 +24,7 @@ from hashell.grammar.parse.terminals import (
     split_marks,
     word,
 )
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 
 # The language cannot express other parts (`days`, `moon`, …); objects that use them are shown and loaded as XML.
 DATE_PARTS = ("hours", "monthdays", "weekdays", "yearsdays", "months", "weeks", "years", "weekyears")

@@ -14,7 +14,7 @@ from typing import Any
 
 import pyparsing as pp
 
-from hashell.grammar.tree import Elem
+from hashell.grammar.syntax_tree import Elem
 from hashell.lightclass import dataclass
 
 SEP = "\x1f"

@@ -7,7 +7,7 @@ import fnmatch
 from lxml import etree
 
 from hashell.grammar.render.quoting import name_value, quote
-from hashell.grammar.tree import attributes
+from hashell.grammar.syntax_tree import attributes
 from hashell.lightclass import dataclass, field
 from hashell.model.secrets import HIDDEN
 

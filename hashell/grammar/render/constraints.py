@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.lines import quote_word
 from hashell.grammar.render.clauses import RenderedStatement, Style, children, rule_text, score_text
 from hashell.grammar.render.quoting import quote
-from hashell.grammar.tree import attributes
+from hashell.grammar.syntax_tree import attributes
+from hashell.grammar.tokenizer import quote_word
 from hashell.model.values.scalars import integer
 
 Element = etree._Element

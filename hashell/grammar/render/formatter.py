@@ -10,11 +10,11 @@ import re
 
 from lxml import etree
 
-from hashell.grammar.lines import LogicalLine, Word, logical_lines, split_words
-from hashell.grammar.parse.characters import check_backslashes
+from hashell.grammar.parse.character_checks import check_backslashes
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.quoting import quote
-from hashell.grammar.tree import KEYWORDS, Statement
+from hashell.grammar.syntax_tree import KEYWORDS, Statement
+from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines, split_words
 from hashell.model.diagnostics import HashellError
 
 _RESOURCE = ("params", "meta", "utilization", "operations", "op", "op_params", "op_meta")

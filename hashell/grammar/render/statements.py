@@ -20,7 +20,7 @@ from hashell.grammar.render.clauses import (
     set_line,
 )
 from hashell.grammar.render.quoting import always_quote, name_value, quote
-from hashell.grammar.tree import CHILD_REF, attributes, keyword_of
+from hashell.grammar.syntax_tree import CHILD_REF, attributes, keyword_of
 
 Element = etree._Element
 

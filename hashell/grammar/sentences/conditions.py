@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.grammar.render.quoting import quote
 from hashell.grammar.sentences.fragments import Piece, Values, join_pieces, key
-from hashell.grammar.tree import attributes
+from hashell.grammar.syntax_tree import attributes
 
 Element = etree._Element
 

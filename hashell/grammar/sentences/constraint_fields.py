@@ -14,7 +14,7 @@ from lxml import etree
 from hashell.grammar.render.constraints import resource_words
 from hashell.grammar.sentences.conditions import read_conditions
 from hashell.grammar.sentences.fragments import Values, key
-from hashell.grammar.tree import attributes, keyword_of
+from hashell.grammar.syntax_tree import attributes, keyword_of
 from hashell.model.query import CibQuery
 from hashell.model.values.scalars import boolean
 

@@ -7,6 +7,7 @@ from itertools import pairwise
 
 from lxml import etree
 
+from hashell.grammar.sentences.constraint_descriptions import names_in, parts_of, sentence
 from hashell.grammar.sentences.constraint_fields import (
     AFTER,
     AVOIDS,
@@ -19,8 +20,7 @@ from hashell.grammar.sentences.constraint_fields import (
     read_constraint_fields,
 )
 from hashell.grammar.sentences.fragments import Values, key
-from hashell.grammar.sentences.phrases import names_in, parts_of, sentence
-from hashell.grammar.tree import CONSTRAINTS
+from hashell.grammar.syntax_tree import CONSTRAINTS
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
-from hashell.model.lease_policy.agents import Trait, trait_of
-from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.agent_classification import Trait, trait_of
+from hashell.model.lease_policy.dependency_chains import Chains
 from hashell.model.lease_policy.overrides import Overrides
 from hashell.model.lease_policy.preconditions import allows_leases
 from hashell.model.query import CibQuery

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.lease_policy.agents import NAMESPACE
+from hashell.model.lease_policy.agent_classification import NAMESPACE
 from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:

@@ -1,6 +1,6 @@
 """Temporary constraints that keep resources off nodes where a clone that they need is still stopping.
 
-They exist only in the scheduler's input. See `hashell.model.operation.unfinished`.
+They exist only in the scheduler's input. See `hashell.model.operation.in_flight_operations`.
 """
 
 from __future__ import annotations
@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final
 
 from lxml import etree
 
-from hashell.model.lease_policy.chains import Chains
+from hashell.model.lease_policy.dependency_chains import Chains
 from hashell.model.lease_policy.start_order import find_colocated_dependents
 from hashell.model.operation.history import was_active
-from hashell.model.operation.unfinished import UnfinishedOperation, add_pending_entries
+from hashell.model.operation.in_flight_operations import UnfinishedOperation, add_pending_entries
 from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:

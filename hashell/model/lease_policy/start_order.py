@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
-from hashell.model.lease_policy.chains import Chains, find_reachable, is_mandatory
+from hashell.model.lease_policy.dependency_chains import Chains, find_reachable, is_mandatory
 from hashell.model.query import CibQuery
 from hashell.model.values.scalars import boolean
 

@@ -10,7 +10,7 @@ from typing import Final
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.cib.version import FEATURE_SET
 from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.digest import operation_digest

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query.agents import Agent, read_agent
+from hashell.model.query.attribute_sets import SetReader
 from hashell.model.query.attributes import Attributes, Setting, Settings
 from hashell.model.query.operations import inherited_operations
 from hashell.model.query.references import References
-from hashell.model.query.sets import SetReader
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
 

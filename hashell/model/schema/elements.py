@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.schema.table import Attribute, Shape, shapes
+from hashell.model.schema.element_definitions import Attribute, Shape, shapes
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.announcement import Announcer
+from hashell.ra.address.interface_selection import choose_assignment
 from hashell.ra.address.kernel_calls import KernelCalls
 from hashell.ra.address.netlink import (
     DAD_FAILED,
@@ -27,7 +28,6 @@ from hashell.ra.address.netlink import (
 )
 from hashell.ra.address.optimistic_dad import use_optimistic_dad
 from hashell.ra.address.parameters import AddressRequest, parse_request
-from hashell.ra.address.placement import choose_assignment
 from hashell.ra.agent import AgentJob
 
 log = logging.getLogger(__name__)

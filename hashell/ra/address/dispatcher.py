@@ -7,14 +7,14 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.model.values.durations import readable_interval
 from hashell.ra.address.actions import AddressActions
-from hashell.ra.address.guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
+from hashell.ra.address.address_lookup import Target, find_target, interface_for
+from hashell.ra.address.fencing_lease_guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
 from hashell.ra.address.kernel_calls import KernelCalls
 from hashell.ra.address.netlink import Netlink
-from hashell.ra.address.target import Target, find_target, interface_for
 from hashell.ra.agent import AgentJob
 
 _STANDS_IN_FOR = "IPaddr2"

@@ -12,8 +12,8 @@ from typing import Any
 from lxml import etree
 
 from hashell.lightclass import replace
+from hashell.model.command_hints import commands_in
 from hashell.model.events import Event
-from hashell.model.remedies import commands_in
 from hashell.model.values.ids import base_name
 from hashell.status.board.acl_filter import has_history
 from hashell.status.board.notices import format_problem_count, merge_by_urgency, notices_of

@@ -14,7 +14,7 @@ from hashell.server.console.graph import build_graph
 from hashell.server.console.overview import build_overview
 from hashell.server.console.timeline import build_timeline
 from hashell.server.context import current_view, run_blocking
-from hashell.server.views import View
+from hashell.server.user_views import View
 
 _STATIC = Path(__file__).with_name("static")
 # Not taken from the host's MIME database: browsers refuse a module with the wrong type.

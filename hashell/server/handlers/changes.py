@@ -10,9 +10,9 @@ from collections.abc import Callable
 from aiohttp import web
 
 from hashell import api
-from hashell.server import bodies
-from hashell.server.bodies import read_body, refuse_request
+from hashell.server import request_bodies
 from hashell.server.context import authenticate, call_api, find_client_address
+from hashell.server.request_bodies import read_body, refuse_request
 from hashell.server.responses import convert_error, json_response
 
 _LOGGED_CHARACTERS = 200
@@ -21,12 +21,12 @@ log = logging.getLogger(__name__)
 
 
 async def plan(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.PlanRequest)
+    body = await read_body(request, request_bodies.PlanRequest)
     return await _plan(request, lambda cluster: cluster.plan(body.text, prune=body.prune))
 
 
 async def apply(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.ApplyRequest)
+    body = await read_body(request, request_bodies.ApplyRequest)
     expect = _read_expected_plan(request, body.expect)
     return await _change(
         request, "apply", lambda cluster: cluster.apply(body.text, prune=body.prune, allow=body.allow, expect=expect)
@@ -34,12 +34,12 @@ async def apply(request: web.Request) -> web.Response:
 
 
 async def plan_edit(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.EditPlanRequest)
+    body = await read_body(request, request_bodies.EditPlanRequest)
     return await _plan(request, lambda cluster: cluster.plan_edit(body.text, body.revision))
 
 
 async def apply_edit(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.EditRequest)
+    body = await read_body(request, request_bodies.EditRequest)
     expect = _read_expected_plan(request, body.expect)
     return await _change(
         request, "edit", lambda cluster: cluster.edit(body.text, body.revision, allow=body.allow, expect=expect)
@@ -47,12 +47,12 @@ async def apply_edit(request: web.Request) -> web.Response:
 
 
 async def plan_action(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.ActionPlanRequest)
+    body = await read_body(request, request_bodies.ActionPlanRequest)
     return await _plan(request, lambda cluster: cluster.plan_action(body.action, body.target, body.node))
 
 
 async def apply_action(request: web.Request) -> web.Response:
-    body = await read_body(request, bodies.ActionRequest)
+    body = await read_body(request, request_bodies.ActionRequest)
     expect, words = _read_expected_plan(request, body.expect), (body.action, body.target, body.node)
     return await _change(request, " ".join(words).strip(), lambda cluster: cluster.run_action(*words, expect=expect))
 

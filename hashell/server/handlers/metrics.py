@@ -10,16 +10,16 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
+from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
-from hashell.exporter.families import pacemaker_families
 from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 from hashell.server.context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
-from hashell.server.views import View
+from hashell.server.user_views import View
 from hashell.status.board.acl_filter import has_history
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.listing.display import Display
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.listing.display_options import Display
 
 
 @dataclass(eq=False)

@@ -6,16 +6,16 @@ from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from hashell.client.cluster_source import LiveSource, find_source
 from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
 from hashell.client.hosts import Host, all_hosts
-from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.text import CorosyncText
-from hashell.stack.localfiles import read_text
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.local_files import read_text
 
 if TYPE_CHECKING:
     from hashell.status.ring.view import RingView
@@ -54,7 +54,7 @@ def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
 
 def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
     """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
-    from hashell.status.ring.services import read_map
+    from hashell.status.ring.membership_queries import read_map
 
     settings = _settings(session)
     if settings.embedded:
@@ -72,7 +72,7 @@ def has_fence_race(session: Session) -> bool:
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
-    from hashell.status.ring.services import node_list
+    from hashell.status.ring.membership_queries import node_list
 
     return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
 
@@ -103,7 +103,7 @@ def status(session: Session, words: list[str]) -> None:
 
 
 def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
-    from hashell.deploy.ring.quorumdevice import server_status
+    from hashell.deploy.ring.quorum_device import server_status
 
     session.out(server_status(all_hosts(session.environ())))
 
@@ -111,20 +111,20 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
     from hashell.status.ring import output
-    from hashell.status.ring.tune import propose
+    from hashell.status.ring.token_tuning import propose
 
     proposal = propose(_view(session, _settings(session)))
     session.out({"text": output.tune_text, "json": output.tune_json, "xml": output.tune_xml}[form](proposal))
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:
-    from hashell.status.ring.collect import collect
+    from hashell.status.ring.status_collector import collect
 
     return query_membership(session, collect(settings))
 
 
 def _print_quorum(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.ring.services import quorum, read_membership
+    from hashell.status.ring.membership_queries import quorum, read_membership
 
     found = query_membership(session, quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
@@ -139,8 +139,8 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
 
 def _print_qdevice(session: Session, settings: NodeSettings) -> None:
     """Print this node's quorum device configuration, and whether the device is voting."""
-    from hashell.deploy.ring.quorumdevice import require_device
-    from hashell.status.ring.services import device_votes
+    from hashell.deploy.ring.quorum_device import require_device
+    from hashell.status.ring.membership_queries import device_votes
 
     text = require_device(all_hosts(session.environ()))
     votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, device_votes(settings))]
@@ -158,7 +158,7 @@ def _print_qdevice(session: Session, settings: NodeSettings) -> None:
 
 
 def _print_cpg(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.ring.services import processes
+    from hashell.status.ring.membership_queries import processes
 
     for one in query_membership(session, processes(settings)):
         session.out(f"{one.group:<24} {one.node}  pid {one.pid}")
@@ -177,7 +177,7 @@ def get(session: Session, words: list[str]) -> None:
     if values := CorosyncText(own_host(session).conf()).get(words[0]):
         session.out("\n".join(values))
         return
-    from hashell.status.ring.services import read_map
+    from hashell.status.ring.membership_queries import read_map
 
     found = query_membership(session, read_map(_settings(session), prefix=words[0]))
     if not found:
@@ -187,27 +187,27 @@ def get(session: Session, words: list[str]) -> None:
 
 def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object]:
     """Return the sections of corosync.conf as the membership daemon has loaded them."""
-    from hashell.status.ring.services import read_map
+    from hashell.status.ring.membership_queries import read_map
 
     sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
     return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
 
 
 def reload(session: Session, words: list[str]) -> None:
-    from hashell.deploy.ring.conffile import check_files, restart_hint
-    from hashell.shell.timing import warn_of_unsafe_timing
+    from hashell.deploy.ring.conf_updates import check_files, restart_hint
+    from hashell.shell.timeout_checks import warn_of_unsafe_timing
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
-    from hashell.status.ring import services
+    from hashell.status.ring import membership_queries
 
     settings = _settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     check_files(session.tell, all_hosts(session.environ()), known)
     before = _read_loaded_config(session, settings)
-    query_membership(session, services.reload(settings))
+    query_membership(session, membership_queries.reload(settings))
     if _read_loaded_config(session, settings) != before:
         session.connection.count_change()
     session.note("corosync.conf was reloaded")
-    running = query_membership(session, services.read_map(settings, prefix="totem."))
+    running = query_membership(session, membership_queries.read_map(settings, prefix="totem."))
     with suppress(OSError):
         text = read_text(settings.corosync_conf)
         if waiting := restart_hint(find_pending_restart_keys(running, text)):

@@ -11,23 +11,23 @@ from pathlib import Path
 
 from lxml import etree
 
+from hashell.client.cluster_source import Source, find_source
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.source import Source, find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event, EventId
 from hashell.model.secrets import redact_configuration
-from hashell.model.text.excerpts import find_further_lines
+from hashell.model.text.output_excerpts import find_further_lines
 from hashell.model.values import patterns
 from hashell.model.values.dates import format_local_time
 from hashell.ra.redaction import redact_assignments
 from hashell.shell.session import Session
 from hashell.shell.voters import servers_by_id, voters_by_id
-from hashell.status.history import legacy
+from hashell.status.history import legacy_log_parser
+from hashell.status.history.cib_names import Names
 from hashell.status.history.fetcher import FetchResult, Progress
-from hashell.status.history.liverecords import LiveRecords, live_records
-from hashell.status.history.logtext import LogLine
-from hashell.status.history.names import Names
+from hashell.status.history.live_cluster_records import LiveRecords, live_records
+from hashell.status.history.log_parser import LogLine
 from hashell.status.history.records import Records, read_input, stored_records
 from hashell.status.times import parse_time
 
@@ -276,7 +276,9 @@ def node(session: Session, words: list[str]) -> None:
 
 
 def _is_about_nodes(line: LogLine) -> bool:
-    return not line.match(EventId.OPERATION_RESULT) if line.is_structured else legacy.is_about_nodes(line.text)
+    return (
+        not line.match(EventId.OPERATION_RESULT) if line.is_structured else legacy_log_parser.is_about_nodes(line.text)
+    )
 
 
 def resource(session: Session, words: list[str]) -> None:

@@ -8,12 +8,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts
+from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.roles import in_maintenance
-from hashell.grammar.edit.values import set_option
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commands.resource.control import apply_edit, set_meta
 from hashell.shell.session import Session
-from hashell.stack.interpreter import python_command
+from hashell.stack.python_invocation import python_command
 
 
 def _set_maintenance(session: Session, words: list[str], value: str) -> None:
@@ -43,7 +43,7 @@ def _in_maintenance(session: Session, element: etree._Element) -> bool:
 
 def action(session: Session, words: list[str]) -> ExitCode:
     """Run an agent action on this host with the resource's configured parameters, bypassing the cluster."""
-    from hashell.shell.localjobs import build_local_job
+    from hashell.shell.local_agent_calls import build_local_job
 
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:
@@ -67,7 +67,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
 def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
-    from hashell.shell.commands.cluster.hostfiles import run
+    from hashell.shell.commands.cluster.run_copy_diff import run
     from hashell.shell.commands.resource.control import active_nodes
 
     nodes = active_nodes(session, name)

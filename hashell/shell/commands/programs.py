@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.programs import run_program
 from hashell.shell.session import Session
 
@@ -28,7 +28,7 @@ def demo(session: Session, words: Arguments) -> ExitCode:
 
 def completion(session: Session, words: list[str]) -> None:
     from hashell.model.diagnostics import HashellError
-    from hashell.shell.completionscripts import SHELLS, completion_script
+    from hashell.shell.completion_scripts import SHELLS, completion_script
     from hashell.shell.diagnostics import WrongArguments
 
     if words[0] not in SHELLS:

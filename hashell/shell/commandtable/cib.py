@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
+from hashell.shell.command_types import Argument, Command, LazyLevel, Level
 
 _NAME = Argument("NAME", "shadows")
 _OPT = Argument("NAME", "shadows", optional=True)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandoptions import Option
-from hashell.shell.commandtable import clusteroptions as options
-from hashell.shell.commandtable.setuphelp import ADD_REMOTE_HELP, INIT_HELP, JOIN_HELP, MIGRATE_HELP, UPGRADE_HELP
-from hashell.shell.commandtypes import Argument, Command, Level
+from hashell.shell.command_options import Option
+from hashell.shell.command_types import Argument, Command, Level
+from hashell.shell.commandtable import cluster_options as options
+from hashell.shell.commandtable.setup_help import ADD_REMOTE_HELP, INIT_HELP, JOIN_HELP, MIGRATE_HELP, UPGRADE_HELP
 
 _WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
 
@@ -80,18 +80,18 @@ def _setup_commands() -> tuple[Command, ...]:
 def _operation_commands() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
-        Command("run", "cluster.hostfiles:run", "run a command on all nodes", (Argument("COMMAND"), nodes),
+        Command("run", "cluster.run_copy_diff:run", "run a command on all nodes", (Argument("COMMAND"), nodes),
                 "run COMMAND [NODE…]\n\nUses SSH. In an embedded cluster, the command runs locally with the node's "
                 "name in HASHELL_TALK_TO.",
                 example="run \"uptime\"", needs="cluster", crmsh="same", changes_hosts=True),
-        Command("copy", "cluster.hostfiles:copy", "copy a file to the same path on other nodes",
+        Command("copy", "cluster.run_copy_diff:copy", "copy a file to the same path on other nodes",
                 (Argument("FILE", "files"), nodes), "copy FILE [NODE…]", example="copy /etc/motd", needs="machine",
                 crmsh="same", changes_hosts=True),
-        Command("diff", "cluster.hostfiles:diff", "compare a file on all nodes",
+        Command("diff", "cluster.run_copy_diff:diff", "compare a file on all nodes",
                 (Argument("FILE", "files"), nodes),
                 "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same",
                 options=(options.CHECKSUM,)),
-        Command("install-tools", "cluster.systemtools:install_tools",
+        Command("install-tools", "cluster.tool_installation:install_tools",
                 "install cibadmin and the other tools in /usr/sbin", (),
                 "install-tools [--remove]\n\nInstalls hashell's replacements for the Pacemaker and Corosync tools on "
                 "this host, for callers such\nas DRBD's fence-peer handler and fence_scsi. Existing programs are never "
@@ -116,7 +116,8 @@ def _operation_commands() -> tuple[Command, ...]:
                 grave="The missing node is fenced, and may hold newer data.", example="unblock -y", needs="cluster",
                 confirmed=True, crmsh="new", strict=True,
                 options=(Option("--confirm-down", "do not fence: you have verified that the node is powered off"),)),
-        Command("crash_test", "cluster.crashtest:crash_test", "inject a fault and watch the cluster recover", (nodes,),
+        Command("crash_test", "cluster.crash_testing:crash_test", "inject a fault and watch the cluster recover",
+                (nodes,),
                 "crash_test --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd [-l] [-y] "
                 "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks for confirmation, "
                 "injects the fault, and reports each state change until the cluster has\nrecovered, for at most "

@@ -5,8 +5,8 @@ See docs/reference/crm-language.md 5 and 8.
 
 from __future__ import annotations
 
-from hashell.shell.commandoptions import Option
-from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
+from hashell.shell.command_options import Option
+from hashell.shell.command_types import Argument, Command, LazyLevel, Level
 
 _SPEC = Argument("SPEC", "specs", optional=True, repeat=True)
 _PLAN = Option("--plan", "show what the cluster would do, and change nothing")
@@ -229,7 +229,7 @@ def _commands() -> tuple[Command, ...]:
                 "graph [dot [FILE [FORMAT]]]\n\nWithout FILE, prints the dot source. Solid arrows are ordering "
                 "constraints, dashed arrows\ncolocations, and dotted arrows location constraints.",
                 example="graph dot", crmsh="same"),
-        Command("rsctest", "configure.rsctest:rsctest", "test resources by calling their agents directly",
+        Command("rsctest", "configure.resource_testing:rsctest", "test resources by calling their agents directly",
                 (Argument("RESOURCE", "resources", repeat=True), Argument("NODE", "nodes", optional=True, repeat=True)),
                 "rsctest RESOURCE… [NODE…]\n\nProbes the resources to check that they are stopped, starts and "
                 "monitors them in the given order,\nthen stops them. Resources that the cluster is running are "

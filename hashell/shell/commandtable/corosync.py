@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtable.clusteroptions import CHECKSUM
-from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
+from hashell.shell.command_types import Argument, Command, LazyLevel, Level
+from hashell.shell.commandtable.cluster_options import CHECKSUM
 
 _NODES = Argument("NODE", "nodes", optional=True, repeat=True)
 _ADDRESSES = Argument("NODE=ADDRESS", "link_nodes", optional=True, repeat=True)

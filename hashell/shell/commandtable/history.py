@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Argument, Command, Level
+from hashell.shell.command_types import Argument, Command, Level
 
 _NODES = Argument("NODE", "nodes", optional=True, repeat=True)
 _PE = Argument("N|FILE", "files")

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandoptions import Option
-from hashell.shell.commandtypes import Argument, Command, Level
+from hashell.shell.command_options import Option
+from hashell.shell.command_types import Argument, Command, Level
 
 _RSC = Argument("RESOURCE", "resources")
 _RSCS = Argument("RESOURCE", "resources", repeat=True)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandoptions import Option
-from hashell.shell.commandtable.reporthelp import REPORT_HELP, REPORT_OPTIONS
+from hashell.shell.command_options import Option
+from hashell.shell.command_types import Argument, Command, LazyLevel, Level
+from hashell.shell.commandtable.report_help import REPORT_HELP, REPORT_OPTIONS
 from hashell.shell.commandtable.status import status_commands
-from hashell.shell.commandtypes import Argument, Command, LazyLevel, Level
 from hashell.shell.programs import PROGRAMS
 
 _WORDS = Argument("OPTION", optional=True, repeat=True)

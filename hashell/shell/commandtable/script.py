@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Argument, Command, Level
+from hashell.shell.command_types import Argument, Command, Level
 
 _SCRIPT = Argument("SCRIPT", "scripts")
 _VALUES = Argument("NAME=VALUE", "script_values", optional=True, repeat=True)

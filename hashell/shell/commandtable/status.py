@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.commandtypes import Argument, Command
+from hashell.shell.command_types import Argument, Command
 
 OUTPUT = "--output-as=text|json|xml selects the output format."
 

@@ -12,7 +12,7 @@ from hashell.model.values import patterns
 from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import integer, is_true
 from hashell.model.values.scores import add_scores, score
-from hashell.stack.wire.access.verdicts import PROTOCOL, RESERVED, SHUTDOWN
+from hashell.stack.wire.access.permission_rules import PROTOCOL, RESERVED, SHUTDOWN
 
 INSTANCE, UTILIZATION = "instance_attributes", "utilization"
 _FAILURES = "^(fail-count|last-failure)-"

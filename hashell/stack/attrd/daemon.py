@@ -14,8 +14,8 @@ from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.daemon_base import Daemon, cpu_time
 from hashell.stack.effects import AskCib, SendAlert
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.attrd.messages import PROTOCOL
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.permissions import AclChecker

@@ -7,7 +7,7 @@ from collections.abc import Container
 from lxml import etree
 
 from hashell.stack.attrd.attributes import Attribute, Value
-from hashell.stack.wire.access.verdicts import PROTOCOL as PROTOCOL_NAME
+from hashell.stack.wire.access.permission_rules import PROTOCOL as PROTOCOL_NAME
 from hashell.stack.wire.attrd.messages import PROTOCOL, set_all
 
 LEFTOVER = "hashell_leftover"

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.cib.document import Rc
-from hashell.stack.cib import changes, receipts, term
-from hashell.stack.cib.partition import Partition, Tally, Verdict
+from hashell.stack.cib import admin_epoch_term, patchset_checks, replication_receipts
+from hashell.stack.cib.commit_rules import Partition, Tally, Verdict
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
 
@@ -47,7 +47,7 @@ class _Poll:
 
     change: HeldChange | None
     age: float = 0.0
-    answers: dict[str, receipts.Receipt] = field(default_factory=dict)
+    answers: dict[str, replication_receipts.Receipt] = field(default_factory=dict)
 
 
 class Commits:
@@ -130,11 +130,11 @@ class Commits:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
         effects: list[Effect] = []
         for label, poll in list(self._polls.items()):
-            if poll.change is not None and not changes.is_in_effect(poll.change.patch, cib):
+            if poll.change is not None and not patchset_checks.is_in_effect(poll.change.patch, cib):
                 effects += self._finish(label, Rc.OLD_DATA, "")
         return effects + self._repeat_all()
 
-    def receive(self, sender: str, label: str, receipt: receipts.Receipt) -> list[Effect]:
+    def receive(self, sender: str, label: str, receipt: replication_receipts.Receipt) -> list[Effect]:
         """Record a member's report of which CIB it has stored."""
         if label not in self._polls or sender not in self.partition.members:
             return []
@@ -167,7 +167,7 @@ class Commits:
         self._count += 1
         label = f"{self._run}-{self._count}"
         self._polls[label] = _Poll(poll.change, poll.age)
-        effects: list[Effect] = [SendPeer(receipts.build_request(label), None)]
+        effects: list[Effect] = [SendPeer(replication_receipts.build_request(label), None)]
         if not self._is_ticking:
             self._is_ticking = True
             effects.append(SetTimer(TICK_TIMER, _TICK_SECONDS))
@@ -189,9 +189,9 @@ class Commits:
         match verdict:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
-                increment = term.build_increment(own.version, "" if tally.legacy else own.fingerprint)
+                increment = admin_epoch_term.build_increment(own.version, "" if tally.legacy else own.fingerprint)
                 if not tally.legacy:
-                    increment.set(term.ALLOWED_BY, label)
+                    increment.set(admin_epoch_term.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
             case Verdict.COMMITTED:
                 return self._finish(label, Rc.OK, "")
@@ -220,7 +220,7 @@ class Commits:
         return "; ".join(f"{name}: {text}" for name, text in problems if text) or "the nodes are still joining"
 
 
-def _describe_problem(receipt: receipts.Receipt | None, own: receipts.Receipt | None) -> str:
+def _describe_problem(receipt: replication_receipts.Receipt | None, own: replication_receipts.Receipt | None) -> str:
     if receipt is None:
         return "no answer"
     if receipt.is_legacy or receipt.error:

@@ -53,10 +53,10 @@ from hashell.model.request.apply import (
     perform,
     perform_query,
 )
-from hashell.model.request.status import execute_request
+from hashell.model.request.status_fast_path import execute_request
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
-from hashell.stack.cib import changes, legacy_modify, receipts, split_transactions, term
+from hashell.stack.cib import admin_epoch_term, legacy_modify, patchset_checks, replication_receipts, split_transactions
 from hashell.stack.cib.clients import LocalClient, group_subscribers
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
@@ -64,8 +64,8 @@ from hashell.stack.cib.legacy_resync import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
-from hashell.stack.wire.cib import messages, storagereport
-from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
+from hashell.stack.wire.cib import messages, storage_report
+from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 DIGEST_TIMER, EXIT_TIMER = "digest", "exit"
 _DIGEST_SECONDS = 5.0
@@ -117,7 +117,7 @@ class CibCore:
         self._renewals = LegacyResyncs()
         self._transfers = Transfers(node)
         self._commits = Commits(node, self._release)
-        self._issuer = receipts.ReceiptIssuer()
+        self._issuer = replication_receipts.ReceiptIssuer()
         self._is_provisional = is_provisional
         self._list_discarded = list_discarded
         self._knows_terms = {node}  #: members that raise terms themselves
@@ -183,7 +183,7 @@ class CibCore:
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
             legacy_modify.wrap_in_section(self.document, element)
-            term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
+            admin_epoch_term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
 
@@ -282,7 +282,11 @@ class CibCore:
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
             return self._transfers.handle_announcement(sender, element, self.document, self.meetings.behind)
-        if op == "ping" and "cib_clientid" not in element.attrib and (label := receipts.read_label(element)):
+        if (
+            op == "ping"
+            and "cib_clientid" not in element.attrib
+            and (label := replication_receipts.read_label(element))
+        ):
             return self._receipt_message(sender, label, element)
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
@@ -357,8 +361,8 @@ class CibCore:
         op = element.get("cib_op", "")
         if self.status and op != "cib_schemas":
             return self.status, None, []
-        if op == "cib_query" and element.get("cib_section") == storagereport.XPATH:
-            report = storagereport.StorageReport(
+        if op == "cib_query" and element.get("cib_section") == storage_report.XPATH:
+            report = storage_report.StorageReport(
                 self.node, self._issuer.error, tuple(self._list_discarded()), self._commits.partition.is_quorate
             )
             return Rc.OK, report.to_xml(), []
@@ -393,10 +397,10 @@ class CibCore:
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
         if request.op == "cib_apply_diff" and self.meetings.behind:  # nodes with a newer CIB would reject the patch
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
-        label = element.get(term.ALLOWED_BY)
-        if term.is_increment(element) and label and (request.source, label) not in self._issuer.answered:
+        label = element.get(admin_epoch_term.ALLOWED_BY)
+        if admin_epoch_term.is_increment(element) and label and (request.source, label) not in self._issuer.answered:
             return []
-        if term.is_for_other_copy(element, self.document):
+        if admin_epoch_term.is_for_other_copy(element, self.document):
             return []
         # A clock that was set back must not suppress digests until it catches up.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
@@ -502,7 +506,7 @@ class CibCore:
         if outcome.patch is not None and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
             version = CibVersion.of(self.document)
             needs_disk = outcome.config_changed or version[:2] != before[:2]
-            if needs_disk or changes.touches_tickets(outcome.patch):
+            if needs_disk or patchset_checks.touches_tickets(outcome.patch):
                 return self._commits.hold(HeldChange(reply, outcome.patch, version.admin_epoch, needs_disk))
         return self._to_client(element, reply)
 
@@ -519,7 +523,11 @@ class CibCore:
         requester = element.get("cib_isreplyto")
         if requester is None:
             return [self._issuer.issue(sender, label, self.document, self._commits.partition.base_term)]
-        return self._commits.receive(sender, label, receipts.read_receipt(element)) if self._is_us(requester) else []
+        return (
+            self._commits.receive(sender, label, replication_receipts.read_receipt(element))
+            if self._is_us(requester)
+            else []
+        )
 
     def _outrank_departed(self) -> list[Effect]:
         return self._commits.outrank_departed(self.document) if self.primary and not self.stopping else []
@@ -531,7 +539,7 @@ class CibCore:
         """
         if after.admin_epoch == before.admin_epoch:
             return []
-        if term.is_increment(element):
+        if admin_epoch_term.is_increment(element):
             self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
             return [LogLine("info", f"the CIB's term (admin_epoch) is now {after.admin_epoch}")]
         self._commits.partition.base_term = after.admin_epoch
@@ -547,9 +555,9 @@ class CibCore:
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if is_replaced or self._commits.partition.has_majority:
             self._is_provisional = False
-        if previous is not self.document and receipts.compute_fingerprint(previous) != receipts.compute_fingerprint(
-            self.document
-        ):
+        if previous is not self.document and replication_receipts.compute_fingerprint(
+            previous
+        ) != replication_receipts.compute_fingerprint(self.document):
             self._commits.partition.base_term = CibVersion.of(self.document).admin_epoch
             effects += self._commits.recheck(self.document)
         return effects

@@ -25,9 +25,9 @@ from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
 from hashell.stack.runtime import log_level
-from hashell.stack.watchdog import guard
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.watchdog import self_fencing_status
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.pacemaker.server import Client, Request
 from hashell.stack.wire.pacemaker.users import cluster_ids, unix_groups
@@ -71,7 +71,7 @@ class CibDaemon(Daemon[CibCore]):
             status=loaded.status,
             clock_text=time.ctime,
             groups=unix_groups,
-            unguarded=lambda: "" if self.settings.embedded else guard.obstacle(self.settings),
+            unguarded=lambda: "" if self.settings.embedded else self_fencing_status.obstacle(self.settings),
             is_provisional=loaded.is_provisional,
             list_discarded=self._list_discarded,
         )

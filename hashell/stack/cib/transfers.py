@@ -18,7 +18,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree, shallow_copy
 from hashell.model.cib.version import CibVersion
 from hashell.model.request.apply import CibRequest, RequestContext
-from hashell.model.request.status import execute_request
+from hashell.model.request.status_fast_path import execute_request
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 

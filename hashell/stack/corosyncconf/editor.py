@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.diagnostics import change_refused_error
 from hashell.stack.corosyncconf.keys import SECTIONS
-from hashell.stack.corosyncconf.text import MAX_LINKS, CorosyncText, Section
+from hashell.stack.corosyncconf.text_reader import MAX_LINKS, CorosyncText, Section
 from hashell.stack.corosyncconf.timing import default_consensus, min_consensus, ping_options
 
 #: Options that belong to a link: its section is totem.interface.

@@ -10,11 +10,11 @@ from difflib import get_close_matches
 from itertools import islice
 
 from hashell.model.diagnostics import Diagnostic, HashellError, Place
-from hashell.model.text.characters import check_lines
 from hashell.model.text.input_limits import MAX_ERRORS, MAX_NESTING
+from hashell.model.text.suspicious_characters import check_lines
 from hashell.stack.corosyncconf.diagnostics import ConfSyntax, ConfValue, UnknownKey
 from hashell.stack.corosyncconf.keys import FREE_SECTIONS, SECTIONS, KeyRule
-from hashell.stack.corosyncconf.lines import Kind, read_line
+from hashell.stack.corosyncconf.line_syntax import Kind, read_line
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
 MAX_LINE = 510

@@ -1,7 +1,7 @@
 """The cluster controller of one node, as a state machine without I/O (docs/reference/daemons.md 3).
 
 Every node runs a controller, and one of them, the DC, makes the decisions. Messages, membership changes, CIB replies,
-results and timers become inputs of the state machine (`fsa.py`). `statemachine.py` runs their actions, using:
+results and timers become inputs of the state machine (`state_tables.py`). `state_machine.py` runs their actions, using:
 
 - `membership/`, `election.py`, `dc_role.py`, `node_state.py`: the nodes, the DC and their entries in the CIB
 - `join/`: integrating nodes and merging their CIBs
@@ -24,7 +24,7 @@ from lxml import etree
 
 from hashell.model.cib.feature_set import TRANSACTIONS, feature_set_in_patch, is_feature_set_at_least
 from hashell.model.operation import Operation
-from hashell.model.operation.evidence import find_new_failures, read_failure
+from hashell.model.operation.failure_records import find_new_failures, read_failure
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
@@ -34,22 +34,22 @@ from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.election import Member
 from hashell.stack.crmd.executor.start_guard import REFUSAL_TIMER
-from hashell.stack.crmd.failover.late_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
 from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_TIMER
+from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
 from hashell.stack.crmd.join.dc import HISTORY_REPLACED, JOIN_RETRY_TIMER
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
-from hashell.stack.crmd.scheduler.invoke import RETRY_TIMER
-from hashell.stack.crmd.statemachine import SHUTDOWN_REQUEST_TIMER, StateMachine
-from hashell.stack.crmd.transition.aborts import (
+from hashell.stack.crmd.scheduler.invocation import RETRY_TIMER
+from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
+from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.transition.abort_detection import (
     analyze_diff,
     creates_attributes,
     removes_nodes,
@@ -64,7 +64,7 @@ from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIM
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
-from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
+from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 _TIMED_OUT = -110

@@ -29,18 +29,18 @@ from hashell.stack.crmd.connections.executor import ExecutorConnection, add_star
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.lease import LeaseConnection
 from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
+from hashell.stack.crmd.connections.request_queue import CLIENT_NAME
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
-from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.pause_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.daemon_base import Daemon, cpu_time
 from hashell.stack.effects import AskCib, Effect, FetchMetadata, SendAlert
-from hashell.stack.watchdog import guard
-from hashell.stack.wire.access import verdicts as access
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.watchdog import self_fencing_status
+from hashell.stack.wire.access import permission_rules as access
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
@@ -219,7 +219,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     async def _poll_watchdog(self) -> None:
         while True:
-            self.perform(self.core.watchdog(guard.read_protection(self.settings).there, self.now()))
+            self.perform(self.core.watchdog(self_fencing_status.read_protection(self.settings).there, self.now()))
             await asyncio.sleep(_WATCHDOG_PERIOD)
 
     # -- inputs ----------------------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
-from hashell.stack.crmd.scheduler.invoke import Scheduling
+from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer
 

@@ -13,18 +13,18 @@ from hashell.model.cib.alerts import NODE, AlertEvent
 from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.events import EventId
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.compat import candidacy
+from hashell.stack.crmd.compat import election_priority
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
-from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.access.permission_rules import SHUTDOWN
 
 _QUORUM_SETTLES = 5.0
 _NO_VOTE_STATES = frozenset({State.STA, State.REC, State.STO, State.TER})
@@ -140,7 +140,7 @@ class Membership:
 
     def _age(self) -> Age:
         others = [peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
-        return candidacy.compute_election_age(
+        return election_priority.compute_election_age(
             self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference
         )
 

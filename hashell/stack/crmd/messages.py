@@ -11,8 +11,8 @@ from typing import Final
 from lxml import etree
 
 from hashell.model.cib.acl import SUPERUSERS
+from hashell.model.dc_wait_reasons import WAITS, Wait, encode_waits
 from hashell.model.exit_codes import ExitCode
-from hashell.model.waits import WAITS, Wait, encode_waits
 from hashell.stack.crmd.compat.inherited_resources import InheritedResources
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
@@ -20,16 +20,16 @@ from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_message
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.remote.core import MAINTENANCE, RemoteNodeManager
-from hashell.stack.crmd.transition.events import Results
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Completion
-from hashell.stack.crmd.waits import redact
+from hashell.stack.crmd.transition.operation_results import Results
+from hashell.stack.crmd.wait_reasons import redact
 from hashell.stack.effects import CancelTimer, SetTimer
-from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 HOLD_TIMER = "hold"

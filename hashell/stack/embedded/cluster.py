@@ -25,8 +25,8 @@ from hashell.stack.embedded import layout
 from hashell.stack.embedded.initial_cib import first_cib
 from hashell.stack.embedded.layout import Plan
 from hashell.stack.embedded.remotes import Remotes
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
-from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked, marked_processes
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked, marked_processes
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
@@ -238,7 +238,7 @@ class EmbeddedCluster:
         gone = [layout.node_settings(larger, self.base, n) for n in others if self._settings_file(n).exists()]
         if not gone:
             return
-        from hashell.stack.embedded.shrink import forget_nodes
+        from hashell.stack.embedded.node_removal import forget_nodes
 
         unwritten = forget_nodes(gone, [self.node_settings(name) for name in self.names])
         if unwritten:

@@ -11,9 +11,9 @@ import os
 import sys
 from pathlib import Path
 
-from hashell.stack.supervisor.marked import NODE_VARIABLE
 from hashell.stack.supervisor.preload import freeze_heap, import_daemons
-from hashell.stack.supervisor.settingsfile import read_settings
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
+from hashell.stack.supervisor.settings_file import read_settings
 
 # Index of env_start in /proc/PID/stat, counted from the state field.
 _ENVIRONMENT = 47

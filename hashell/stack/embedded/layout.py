@@ -14,7 +14,7 @@ from pathlib import Path
 
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.supervisor.marked import NODE_VARIABLE
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
 from hashell.stack.wire.remote.credentials import KEY
 
 # Gives agents the cluster's base directory.

@@ -14,8 +14,8 @@ from hashell.atomicfile import write_atomically
 from hashell.stack.embedded import layout
 from hashell.stack.embedded.fleet import daemon_file
 from hashell.stack.embedded.layout import Plan
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
-from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked, marked_processes
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked, marked_processes
 
 _KEY_BYTES = 256
 _POLL_SECONDS = 0.05

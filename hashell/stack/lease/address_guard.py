@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from hashell.ra.address.guard import NotCovered
+from hashell.ra.address.fencing_lease_guard import NotCovered
 from hashell.stack.lease.filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 from hashell.stack.lease.interfaces import list_addresses, list_interfaces
 

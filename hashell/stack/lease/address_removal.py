@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.lease_policy.agents import ADDRESSES
+from hashell.model.lease_policy.agent_classification import ADDRESSES
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery

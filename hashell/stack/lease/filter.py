@@ -17,9 +17,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from hashell.stack.lease import interfaces, kernel
+from hashell.stack.lease import bpf_syscalls, interfaces
+from hashell.stack.lease.bpf_program import HIDDEN, STOPPED, lease_program
 from hashell.stack.lease.interfaces import EgressInterface
-from hashell.stack.lease.program import HIDDEN, STOPPED, lease_program
 
 HOME = Path("/sys/fs/bpf")
 OPEN = (1 << 64) - 1  #: a deadline that never comes: the filter lets everything pass
@@ -63,7 +63,7 @@ def address_from_key(key: bytes) -> str:
 
 def _make_folder(folder: Path) -> None:
     if HOME in folder.parents and not os.path.ismount(HOME):
-        kernel.mount_bpf(HOME)
+        bpf_syscalls.mount_bpf(HOME)
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
 
@@ -86,11 +86,11 @@ class Filter:
     def find(cls, folder: Path) -> Filter | None:
         """Open the filter pinned in `folder`, or return None."""
         try:
-            words = kernel.open_pinned(folder / "words")
+            words = bpf_syscalls.open_pinned(folder / "words")
         except FileNotFoundError:
             return None
         try:
-            found = cls(folder, words, kernel.open_pinned(folder / "addresses"))
+            found = cls(folder, words, bpf_syscalls.open_pinned(folder / "addresses"))
         except BaseException:
             os.close(words)
             raise
@@ -107,8 +107,8 @@ class Filter:
         _make_folder(folder)
         made = cls(
             folder,
-            kernel.make_page("lease_words", _WORDS),
-            kernel.make_table("lease_addresses", 16, 8, _MOST_ADDRESSES),
+            bpf_syscalls.make_page("lease_words", _WORDS),
+            bpf_syscalls.make_table("lease_addresses", 16, 8, _MOST_ADDRESSES),
         )
         made._words[_LAYOUT_PLACE] = _LAYOUT
         made.deadline = OPEN
@@ -185,7 +185,9 @@ class Filter:
         concurrently, the address is blocked.
         """
         epoch = self.epoch
-        kernel.put_entry(self._addresses, address_key(address), struct.pack("<Q", min(ordered_at or epoch, epoch)))
+        bpf_syscalls.put_entry(
+            self._addresses, address_key(address), struct.pack("<Q", min(ordered_at or epoch, epoch))
+        )
         self._words[_CHANGES] += 1
 
     def block_address(self, address: str) -> None:
@@ -194,13 +196,13 @@ class Filter:
         A removed address can still transmit: packets may await neighbour resolution, and open IPv6 sockets keep using
         it.
         """
-        kernel.put_entry(self._addresses, address_key(address), struct.pack("<q", STOPPED))
+        bpf_syscalls.put_entry(self._addresses, address_key(address), struct.pack("<q", STOPPED))
         self._words[_CHANGES] += 1
 
     def hide_address(self, address: str) -> bool:
         """Suppress ARP and neighbour advertisements for an address. Return False if it was started or stopped here."""
         try:
-            kernel.put_entry(self._addresses, address_key(address), struct.pack("<q", HIDDEN), new=True)
+            bpf_syscalls.put_entry(self._addresses, address_key(address), struct.pack("<q", HIDDEN), new=True)
         except FileExistsError:
             return self._started(address) == HIDDEN
         return True
@@ -210,7 +212,7 @@ class Filter:
         return [address for address in self.addresses() if self._started(address) == HIDDEN]
 
     def drop_address(self, address: str) -> None:
-        kernel.drop_entry(self._addresses, address_key(address))
+        bpf_syscalls.drop_entry(self._addresses, address_key(address))
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
@@ -218,7 +220,7 @@ class Filter:
 
         The entry is STOPPED, HIDDEN, or the filter's epoch when the address was started.
         """
-        value = kernel.get_entry(self._addresses, address_key(address), 8)
+        value = bpf_syscalls.get_entry(self._addresses, address_key(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
 
     def knows(self, address: str) -> bool:
@@ -240,7 +242,7 @@ class Filter:
         return [address for address in self.addresses() if self.is_stale(address)]
 
     def addresses(self) -> list[str]:
-        return sorted(address_from_key(key) for key in kernel.keys_of(self._addresses, 16))
+        return sorted(address_from_key(key) for key in bpf_syscalls.keys_of(self._addresses, 16))
 
     # ------------------------------------------------------------- interfaces
 
@@ -248,7 +250,7 @@ class Filter:
         kind = card.ethernet, card.bridged
         if kind not in self._programs:
             code = lease_program(self._page, self._addresses, ethernet=card.ethernet, bridged=card.bridged)
-            self._programs[kind] = kernel.load_program("hashell_lease", code)
+            self._programs[kind] = bpf_syscalls.load_program("hashell_lease", code)
         return self._programs[kind]
 
     def _attached_interfaces(self) -> list[int]:
@@ -265,10 +267,10 @@ class Filter:
         """Return the cached descriptor of the interface's BPF link, or None."""
         if index not in self._links:
             try:
-                self._links[index] = kernel.open_pinned(self.folder / f"link-{index}")
+                self._links[index] = bpf_syscalls.open_pinned(self.folder / f"link-{index}")
             except FileNotFoundError:
                 return None
-        if kernel.linked_interface(self._links[index]) == index:
+        if bpf_syscalls.linked_interface(self._links[index]) == index:
             return self._links[index]
         os.close(self._links.pop(index))
         return None
@@ -280,7 +282,7 @@ class Filter:
         link = self._link(index)
         if link is not None:
             if not known:
-                kernel.relink(link, program)
+                bpf_syscalls.relink(link, program)
             self._name(link, f"link-{index}", anew=False)
         elif (link := self._new_link(index, program)) is not None:
             self._name(link, f"link-{index}")
@@ -293,7 +295,7 @@ class Filter:
     def _new_link(self, index: int, program: int) -> int | None:
         """Create a tcx link, or return None on kernels before 6.6, which lack them."""
         try:
-            self._links[index] = kernel.link_to_interface(program, index)
+            self._links[index] = bpf_syscalls.link_to_interface(program, index)
         except OSError as error:
             if error.errno not in _OLD_KERNEL:
                 raise
@@ -305,7 +307,7 @@ class Filter:
         path = self.folder / name
         if anew or not path.exists():
             path.unlink(missing_ok=True)
-            kernel.pin(descriptor, path)
+            bpf_syscalls.pin(descriptor, path)
 
     def _detach_interface(self, index: int) -> None:
         self._renewed.pop(index, None)

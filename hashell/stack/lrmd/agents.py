@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from hashell.lightclass import replace
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.events import EventId
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
@@ -20,8 +20,8 @@ from hashell.ra.registry import AgentRegistry, agent_working_directory
 from hashell.ra.results import exit_reason, process_outcome
 from hashell.settings import NodeSettings
 from hashell.stack.effects import KillRun, RunAgent
-from hashell.stack.faults import report_task_failure
-from hashell.stack.lrmd.agentlog import AgentLog
+from hashell.stack.internal_errors import report_task_failure
+from hashell.stack.lrmd.agent_log import AgentLog
 from hashell.stack.lrmd.effects import RunAlert
 
 log = logging.getLogger(__name__)

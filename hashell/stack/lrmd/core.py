@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import replace_invalid_xml

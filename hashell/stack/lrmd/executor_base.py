@@ -11,7 +11,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentId
 from hashell.ra.classes import AgentClass
-from hashell.ra.orphans import AgentRecord
+from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
@@ -20,9 +20,9 @@ from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.agents import AgentRuns
 from hashell.stack.lrmd.core import Executor
 from hashell.stack.lrmd.effects import RunAlert
-from hashell.stack.lrmd.toolserver import serve_tools
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.lrmd.tool_server_activation import serve_tools
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker.server import Client, Request
 
 log = logging.getLogger(__name__)

@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.settings import NodeSettings

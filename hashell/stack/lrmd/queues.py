@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import PENDING, OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.stack.effects import CancelTimer, Effect, KillRun, RunAgent, SetTimer

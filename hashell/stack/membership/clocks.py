@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from hashell.stack.membership.stalls import Clocks
+from hashell.stack.membership.stall_detection import Clocks
 
 _SCHEDSTAT = "/proc/self/schedstat"
 

@@ -29,10 +29,10 @@ from hashell.stack.membership.totem.packing import (
     Packer,
     unwrap_groups,
 )
-from hashell.stack.membership.totem.variables import State
-from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.votequorum.core import VoteQuorum
-from hashell.stack.wire.corosync.layout import HEADER, CodecError, CsError, Message
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
+from hashell.stack.wire.corosync.binary_codec import HEADER, CodecError, CsError, Message
 
 KNOWN_MESSAGES = 8  # upper bound on message types per service; higher ids are not counted
 _TIMER_VOTES = "votequorum."

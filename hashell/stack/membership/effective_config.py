@@ -17,9 +17,9 @@ from hashell.stack.corosyncconf.parser import Conf
 from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS, default_consensus, min_consensus
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
-from hashell.stack.membership.totem.variables import QUEUE_SLOTS
+from hashell.stack.membership.totem.ring_state import QUEUE_SLOTS
 from hashell.stack.membership.transport.knet.config import KnetConfig
-from hashell.stack.membership.votequorum.arithmetic import DeviceConfig, VoteConfig, configuration_errors
+from hashell.stack.membership.votequorum.quorum_calculation import DeviceConfig, VoteConfig, configuration_errors
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
 _CONSTANTS = {

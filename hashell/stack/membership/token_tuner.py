@@ -12,7 +12,7 @@ from hashell.stack.background import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
 from hashell.stack.membership.autotoken.estimator import TokenEstimator
-from hashell.stack.membership.host import RingHost
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
 
 AUTO_TOKEN_KEY = "totem.hashell_token"

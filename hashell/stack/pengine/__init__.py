@@ -1,12 +1,12 @@
 """The scheduler (policy engine): a pure function from a CIB to a transition graph.
 
-`run()` and `decide.py` list the stages. Each stage is a package, finishes all resources before the next starts, and
-imports only from the rows above it in this table:
+`run()` and `stage_pipeline.py` list the stages. Each stage is a package, finishes all resources before the next starts,
+and imports only from the rows above it in this table:
 
 | module | subject |
 | --- | --- |
-| `kinds`, `state`, `workingset` | enumerations, model objects, and the data of one run |
-| `ledger`, `messages` | causes of decisions, and configuration errors and warnings |
+| `enums`, `state`, `working_set` | enumerations, model objects, and the data of one run |
+| `decision_log`, `messages` | causes of decisions, and configuration errors and warnings |
 | `nodes`, `queries` | node comparison, and the roles and locations of resources |
 | `operations/` | operation settings, parameters and digests |
 | `create/` | the constructors of actions, orderings and colocations |
@@ -17,7 +17,7 @@ imports only from the rows above it in this table:
 | `graph/` | the transition graph, as XML and as Graphviz DOT |
 
 Unpacking already creates actions and orderings, because failed resources must be stopped whatever comes later.
-`changes` summarizes the transition per resource.
+`transition_summary` summarizes the transition per resource.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from hashell.model.diagnostics import Diagnostic
     from hashell.model.values.dates import DateTime
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 @dataclass
@@ -75,7 +75,7 @@ def new_working_set(
 
     `now` is the effective date; `unpack.effective_now` reads it from the `execution-date` of a saved input.
     """
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
     ws = WorkingSet(cib, now)
     ws.output_scores = output_scores
@@ -96,7 +96,7 @@ def run(ws: WorkingSet, *, transition_id: int = 1) -> Schedule:
     apply_criteria(ws)
     if ws.location_only:
         return Schedule(ws)
-    from hashell.stack.pengine.decide import decide
+    from hashell.stack.pengine.stage_pipeline import decide
 
     decide(ws)
     return Schedule(ws, True, transition_id)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter, deque
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Act, Variant
+from hashell.stack.pengine.enums import Act, Variant
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def check_invariants(ws: WorkingSet, graph: _Element) -> None:

@@ -10,7 +10,7 @@ from hashell.model.exit_codes import ExitCode
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 #: kind -> (text, remedy); fields in braces.
 _WORDING: dict[str, tuple[str, str]] = {

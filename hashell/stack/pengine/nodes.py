@@ -11,13 +11,13 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import INT_MAX, integer
-from hashell.stack.pengine.kinds import INF
-from hashell.stack.pengine.mergesort import merge_sort
+from hashell.stack.pengine.enums import INF
+from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.state import ScoredNode
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _DIGITS = re.compile(r"(\d+)")
 _FLOAT = struct.Struct("f")

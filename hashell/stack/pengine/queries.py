@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Role, Variant
+from hashell.stack.pengine.enums import Role, Variant
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

@@ -1,6 +1,6 @@
 """The scheduler's data model: nodes, resources, constraints, actions and relations.
 
-The classes share one module because they all refer to each other; `workingset` holds the instances of one run. See
+The classes share one module because they all refer to each other; `working_set` holds the instances of one run. See
 docs/reference/scheduler-model.md 1.
 
 List order affects results. A list that the specification prepends to is stored in creation order and iterated with
@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from hashell.stack.pengine.kinds import Act, MultiplyActive, Needs, NodeVariant, ProbeMode, Role, Variant
+from hashell.stack.pengine.enums import Act, MultiplyActive, Needs, NodeVariant, ProbeMode, Role, Variant
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -21,8 +21,8 @@ from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
 from hashell.stack.runtime import log_level
 from hashell.stack.wire.corosync import cmap, votequorum
+from hashell.stack.wire.corosync.binary_codec import Event
 from hashell.stack.wire.corosync.clients import CfgClient, CmapClient, CorosyncError, VotequorumClient
-from hashell.stack.wire.corosync.layout import Event
 
 NAME = "Qdevice"
 _WAIT = 60.0

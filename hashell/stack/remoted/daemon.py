@@ -30,7 +30,7 @@ from hashell.stack.remoted.endpoints import Endpoints
 from hashell.stack.remoted.logs import configure_logging
 from hashell.stack.remoted.relay import Relay
 from hashell.stack.remoted.watchdog import is_watchdog_sufficient
-from hashell.stack.supervisor.notify import ServiceManager
+from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.wire.remote.credentials import read_credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, from_remote, number_of, with_remote_header

@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.remoted.relay import Relay
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 from hashell.stack.wire.pacemaker.users import create_user_quotas
 

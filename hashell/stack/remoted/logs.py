@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hashell.model.values.scalars import is_true
-from hashell.stack.logfile import LogFile
+from hashell.stack.log_file import LogFile
 
 # Names that select this daemon in PCMK_debug.
 _NAMES = {"hashell-remoted", "pacemaker-remoted", "pacemaker_remote"}

@@ -44,7 +44,7 @@ def main(argv: list[str] | None = None) -> int:
 def _serve(file: str) -> int:
     from hashell.stack.supervisor.preload import freeze_heap, import_daemons
 
-    import_daemons(["hashell.stack.remoted.start", "hashell.ra.unitjobs"])
+    import_daemons(["hashell.stack.remoted.start", "hashell.ra.systemd_jobs"])
     from hashell.stack.remoted.start import serve
 
     freeze_heap()

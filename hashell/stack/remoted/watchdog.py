@@ -9,9 +9,9 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.model.values.durations import milliseconds
-from hashell.stack.supervisor.nodelock import process_facts
+from hashell.stack.supervisor.pid_file_lock import process_facts
 from hashell.stack.watchdog.sbd import PID_FILE, read_variables, resets_in
-from hashell.stack.watchdog.sbdoptions import parse_options
+from hashell.stack.watchdog.sbd_options import parse_options
 
 
 def is_watchdog_sufficient(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:

@@ -27,7 +27,7 @@ from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.gc_pause import collector_paused
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.stack.schedulerd.saved_inputs import DEFAULTS, InputStore
-from hashell.stack.wire.access.gate import Gate
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.server import Client, Request
 

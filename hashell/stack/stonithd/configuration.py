@@ -14,15 +14,15 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_watchdog_targets, has_fence_device
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.scores import score
-from hashell.stack.stonithd.arguments import agent_action
-from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.placement import device_id, find_allowed_node, locate_devices
+from hashell.stack.stonithd.agent_arguments import agent_action
+from hashell.stack.stonithd.device_placement import device_id, find_allowed_node, locate_devices
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.self_fencing import AGENT
 from hashell.stack.stonithd.topology import LevelKey, read_level
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _RELEVANT = re.compile(
     r"/cib/configuration/(resources|constraints|rsc_defaults|nodes|fencing-topology|tags|crm_config)\b"

@@ -9,8 +9,8 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
 Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those
-that we own (`OwnedOperation`), `devices.py` and `queues.py` the devices; this file connects them with clients and peers.
-`InputContext` brings time, an unused id and a random number into each input.
+that we own (`OwnedOperation`), `device_registry.py` and `device_queues.py` the devices; this file connects them with
+clients and peers. `InputContext` brings time, an unused id and a random number into each input.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ from types import MappingProxyType
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
 from hashell.model.agent_metadata import AgentMetadata
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.timing import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
 from hashell.stack.stonithd import coordinator, history_sync, watchdog_wait
-from hashell.stack.stonithd.calls import Call, Caller
+from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.operations import Operations
 from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
@@ -308,7 +308,12 @@ class Fencer(Operations):
             )
         handler = self._peer_handlers.get(op)
         if handler is None:
-            return [LogLine("warning", f"message {quote_for_log(op or element.tag)} of {sender} is not known, ignored")]
+            return [
+                LogLine(
+                    "warning",
+                    f"message {quote_for_log(op or element.tag)} of {sender} has an unknown type and was ignored",
+                )
+            ]
         return handler(sender, element, at)
 
     def _greeting(self) -> SendPeer:

@@ -18,15 +18,15 @@ from typing import ClassVar
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
-from hashell.model.agent_codes import ExecStatus
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
 from hashell.ra.fence import FenceAgents
-from hashell.ra.orphans import AgentRecord
+from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.registry import agent_working_directory
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
@@ -40,11 +40,11 @@ from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.process_identity import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
-from hashell.stack.watchdog import guard
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict, classify_request
+from hashell.stack.watchdog import self_fencing_status
+from hashell.stack.wire.access.permission_rules import Verdict, classify_request
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib.permissions import AclChecker
-from hashell.stack.wire.corosync.timing import TimingTracker
+from hashell.stack.wire.corosync.membership_timeouts import TimingTracker
 from hashell.stack.wire.pacemaker.server import Client, Request
 from hashell.stack.wire.peers.cache import Peer
 from hashell.stack.wire.stonithd import messages
@@ -118,7 +118,7 @@ class FencerDaemon(Daemon[Fencer]):
     async def _poll_watchdog(self) -> None:
         while True:
             self.core.set_timing(self._timing.current, self.now())
-            found = guard.read_protection(self.settings)
+            found = self_fencing_status.read_protection(self.settings)
             self.perform(self.core.watchdog(found.resets_in, self.now(), guarded=found.there))
             await asyncio.sleep(_WATCHDOG_PERIOD)
 

@@ -11,12 +11,12 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.device import Device
-from hashell.stack.stonithd.devices import DeviceTable, Found
+from hashell.stack.stonithd.device_registry import DeviceTable, Found
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.node_ids import NodeIds

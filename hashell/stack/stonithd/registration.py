@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.stack.effects import Effect
-from hashell.stack.stonithd.devices import DeviceSpec, DeviceTable
+from hashell.stack.stonithd.device_registry import DeviceSpec, DeviceTable
 from hashell.stack.stonithd.topology import Topology, read_level
 from hashell.stack.wire.stonithd.messages import find_data
 from hashell.stack.wire.stonithd.operation import SUCCESS, Outcome

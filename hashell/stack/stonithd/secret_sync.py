@@ -21,7 +21,7 @@ from hashell.model.values.scalars import is_true
 from hashell.ra.process import RunningProcess
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 
 log = logging.getLogger(__name__)
 

@@ -23,7 +23,7 @@ from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
 from hashell.model.timing import RingTiming, compute_self_fencing_wait
 from hashell.model.values.scalars import integer_of
 from hashell.stack.effects import Effect
-from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import RESETS_IN
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, Outcome

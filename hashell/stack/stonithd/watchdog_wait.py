@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from math import ceil
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, OwnedOperation, command_for, end
 from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process

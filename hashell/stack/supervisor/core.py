@@ -92,14 +92,14 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         privileged=True,
         priority=-10,
         services=("lrmd",),
-        first_use=("hashell.ra.unitjobs",),
+        first_use=("hashell.ra.systemd_jobs",),
     ),
     DaemonSpec("attrd", "hashell.stack.attrd.daemon", on_ring=True, services=("attrd",)),
     DaemonSpec(
         "schedulerd",
         "hashell.stack.schedulerd.daemon",
         services=("pengine",),
-        first_use=("hashell.stack.pengine.decide",),  # otherwise a new DC would import it during a failover
+        first_use=("hashell.stack.pengine.stage_pipeline",),  # otherwise a new DC would import it during a failover
     ),
     # After a node loss, recovery depends on membership, CIB manager, controller and executor, so they have priority.
     DaemonSpec(

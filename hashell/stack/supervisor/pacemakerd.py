@@ -23,16 +23,16 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
-from hashell.stack.supervisor.unresponsive_attribute import UnresponsiveAttribute
-from hashell.stack.watchdog import guard, sbd
+from hashell.stack.supervisor.hung_daemon_reporting import UnresponsiveAttribute
+from hashell.stack.watchdog import sbd, self_fencing_status
 from hashell.stack.watchdog.manager import WatchdogManager
-from hashell.stack.watchdog.quorumloss import QuorumLoss
-from hashell.stack.watchdog.vote import ShutdownVote
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.watchdog.quorum_loss import QuorumLoss
+from hashell.stack.watchdog.shutdown_quorum import ShutdownVote
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
+from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
 from hashell.stack.wire.corosync.cmap import CmapType
-from hashell.stack.wire.corosync.layout import CodecError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.server import Client, Request
@@ -95,11 +95,13 @@ class PacemakerdService(Daemon[None]):
             self._notice.say(note["silent"])
             if note["answered"]:
                 self.checked = int(time.time())  # sbd resets the host if this becomes stale
-        if self.state == STOPPING != before and guard.read_protection(self.settings).resets_in:
+        if self.state == STOPPING != before and self_fencing_status.read_protection(self.settings).resets_in:
             self._vote = self.own(ShutdownVote(self.settings))
             self.tasks.start(self._vote.announce())
         if self.state == COMPLETE != before and self._watchdog is not None:
-            guard.publish_reset_timeout(self.settings, guard.read_protection(self.settings).resets_in)
+            self_fencing_status.publish_reset_timeout(
+                self.settings, self_fencing_status.read_protection(self.settings).resets_in
+            )
             self._watchdog.stand_down()
             if MEMBERSHIP in self.pids:
                 sbd.stop_if_diskless()  # it would reset the host when membership stops

@@ -9,7 +9,7 @@ import signal
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked
+from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked
 from hashell.stack.watchdog import sbd
 
 # The initial PID namespace. In any other, this is a container and must not reset the host.

@@ -14,7 +14,7 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.nodelock import SUPERVISOR, AlreadyRunning, lock_holder, process_facts
+from hashell.stack.supervisor.pid_file_lock import SUPERVISOR, AlreadyRunning, lock_holder, process_facts
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.ipc import services
 from hashell.stack.wire.ipc.connection_files import IpcNameInUse

@@ -16,11 +16,11 @@ from hashell.model.timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.core import CHECKS_PER_TIMEOUT, FeedPolicy
 from hashell.stack.watchdog.device import Watchdog
-from hashell.stack.watchdog.guard import own_device, own_file, publish_reset_timeout
+from hashell.stack.watchdog.self_fencing_status import own_device, own_file, publish_reset_timeout
 from hashell.stack.wire.cib.client import CibClient, CibError
+from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient, VotequorumClient
 from hashell.stack.wire.corosync.cpg import group_name
-from hashell.stack.wire.corosync.layout import CodecError
 from hashell.stack.wire.corosync.votequorum import INFO_QUORATE, INFO_TWONODE
 from hashell.stack.wire.ipc.client import IpcError
 

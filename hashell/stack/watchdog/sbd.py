@@ -10,11 +10,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.stack.envfiles import find_settings
-from hashell.stack.localfiles import read_text
+from hashell.stack.local_files import read_text
+from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.device import is_watchdog, read_attribute
-from hashell.stack.watchdog.sbdoptions import SbdOptions, parse_options
-from hashell.stack.watchdog.variables import Variables
+from hashell.stack.watchdog.sbd_config_file import Variables
+from hashell.stack.watchdog.sbd_options import SbdOptions, parse_options
 
 PID_FILE = Path("/run/sbd.pid")
 PROGRAM = Path("/usr/sbin/sbd")

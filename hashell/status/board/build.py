@@ -12,34 +12,32 @@ from lxml import etree
 from hashell.client.fencing.coverage import device_users, find_fencing_gaps
 from hashell.client.fencing.devices import fencers_of
 from hashell.lightclass import replace
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.cib.version import CibVersion
 from hashell.model.lease_policy import SchedulerInputPreparer
-from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
+from hashell.model.operation.in_flight_operations import add_pending_entries, find_stops_delaying_join
 from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.rolling_markers import find_rolling_markers
+from hashell.model.rolling_upgrade_markers import find_rolling_markers
 from hashell.model.unresponsive_daemons import ATTRIBUTE as SILENT
 from hashell.model.unresponsive_daemons import parse_unresponsive as read_silent
 from hashell.model.values.dates import DateTime, from_epoch, parse_date
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of, is_true
 from hashell.stack.pengine import new_working_set
-from hashell.stack.pengine.kinds import Role, Variant, parse_role
+from hashell.stack.pengine.enums import Role, Variant, parse_role
 from hashell.stack.pengine.state import Node, Resource
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.stack.pengine.workingset import WorkingSet
-from hashell.status.board.absences import find_refused_replicas
+from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.board.acl_filter import is_partial, mark_hidden
 from hashell.status.board.config_only import mark_config_only
 from hashell.status.board.config_warnings import with_warnings
-from hashell.status.board.confinement import find_confined_resources, find_unplaced_devices
 from hashell.status.board.daemon_state import DaemonState, query_daemon_state
 from hashell.status.board.disabled_resources import find_demoted_clones, find_disabled_resources
 from hashell.status.board.failures import failures_of
@@ -51,12 +49,14 @@ from hashell.status.board.inactive_resources import (
     with_failed_instances,
 )
 from hashell.status.board.missing_monitors import with_unmonitored
+from hashell.status.board.missing_nodes import find_refused_replicas
 from hashell.status.board.pending_starts import with_pending_starts
+from hashell.status.board.pinned_resources import find_confined_resources, find_unplaced_devices
 from hashell.status.board.recent_fencing import add_reasons, find_relevant_fencing
 from hashell.status.board.views import Board, MoveConstraintView, NodeView, ResourceView
-from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
-from hashell.status.nodehealth import describe_health, is_banned_by_health
-from hashell.status.start_records import LEAVING, restore_start_records
+from hashell.status.listing.resource_line import failed_probe, is_lost, pending_word, shown_role
+from hashell.status.node_health import describe_health, is_banned_by_health
+from hashell.status.overwritten_start_records import LEAVING, restore_start_records
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster

@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field, replace
 from hashell.status.board.hung_controller import AGAIN_SECONDS, ANSWER_SECONDS
-from hashell.status.ring.absence import Membership
+from hashell.status.ring.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.cluster import Cluster
-    from hashell.model.waits import Wait
-    from hashell.stack.wire.cib.storagereport import StorageReport
+    from hashell.model.dc_wait_reasons import Wait
+    from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.ring.lease import LeaseView
-    from hashell.status.ring.nodelists import NodeLists
+    from hashell.status.ring.node_list_comparison import NodeLists
     from hashell.status.ring.view import RingView
 
 
@@ -55,7 +55,7 @@ async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
         # A DC may have been elected since the first query.
         beside = replace(beside, silent=await cluster.silent_controller(AGAIN_SECONDS))
     if cluster.live and beside.silent is None:
-        from hashell.client.waits import read_waits
+        from hashell.client.dc_wait_conditions import read_waits
 
         beside = replace(beside, waits=await read_waits(cluster.source))
     return beside, cib
@@ -66,7 +66,7 @@ async def _query_concurrently(cluster: Cluster) -> DaemonState:
     import contextlib
 
     from hashell.status.ring.lease import lease_of
-    from hashell.status.ring.services import (
+    from hashell.status.ring.membership_queries import (
         RING_QUERY_TIMEOUT,
         node_lists_of,
         read_excluded_nodes,

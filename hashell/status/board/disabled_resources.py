@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scores import score
-from hashell.stack.pengine.kinds import INF, Role, Variant, parse_role
+from hashell.stack.pengine.enums import INF, Role, Variant, parse_role
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.stack.pengine.state import Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _PROMOTED = ("promoted", "master")
 

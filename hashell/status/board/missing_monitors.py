@@ -8,9 +8,9 @@ from hashell.lightclass import replace
 from hashell.stack.pengine.actions.recurring import recurring_ops
 from hashell.stack.pengine.operations.op_config import configured_ops
 from hashell.stack.pengine.state import Resource
-from hashell.stack.pengine.workingset import WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.board.views import Board
-from hashell.status.listing.resourceline import shown_role
+from hashell.status.listing.resource_line import shown_role
 
 # The suggested monitor interval, in seconds.
 _SUGGESTED_INTERVAL = 10

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
-from hashell.model.remedies import commands_in
+from hashell.model.command_hints import commands_in
+from hashell.status.board.controller_delays import wait_notices
 from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.board.problems import MAINTENANCE, STANDBY, report_no_fence_device
 from hashell.status.board.views import Board
-from hashell.status.board.waits import wait_notices
 
 # Above this number, stopped resources are combined into one notice.
 _MAX_STOPPED_NOTICES = 4

@@ -29,7 +29,7 @@ from hashell.status.board.failures import latest_operations
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.board.views import Board, ResourceView
 
 # Seconds after the last cluster activity during which a start is still expected.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from hashell.lightclass import dataclass
-from hashell.model.remedies import translate_commands
+from hashell.model.command_hints import translate_commands
 from hashell.status.times import format_clock
 
 

@@ -8,7 +8,8 @@ from hashell.lightclass import replace
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
-from hashell.status.board.absences import explain_absences
+from hashell.status.board.cib_storage_problems import list_storage_problems
+from hashell.status.board.controller_delays import wait_problems
 from hashell.status.board.failure_problems import (
     CLEANUP,
     advise_on_failure,
@@ -23,11 +24,10 @@ from hashell.status.board.fencing_problems import (
     report_pending_fencing,
     report_unfenceable_nodes,
 )
-from hashell.status.board.migration import describe_rolling_step, find_mixed_cluster_problems
+from hashell.status.board.missing_nodes import explain_absences
 from hashell.status.board.problem import Problem, abbreviate_names
-from hashell.status.board.storage import list_storage_problems
+from hashell.status.board.upgrade_problems import describe_rolling_step, find_mixed_cluster_problems
 from hashell.status.board.views import Board, NodeView, ResourceView
-from hashell.status.board.waits import wait_problems
 from hashell.status.ring.advice import CANNOT_JOIN
 
 # Maximum number of names listed; the rest are counted.

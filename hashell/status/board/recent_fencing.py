@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
-from hashell.model.operation.evidence import read_records
-from hashell.model.text.excerpts import summarize
+from hashell.model.operation.failure_records import read_records
+from hashell.model.text.output_excerpts import summarize
 from hashell.status.board.views import failure_text
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from hashell.status.board.views import Board
 from hashell.status.listing.attributes import expected_value, shown_attributes
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.view import RingView
 

@@ -15,19 +15,19 @@ from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import NOT_SEEN
-from hashell.status.crm_mon.facts import Facts
 from hashell.status.crm_mon.fencing import write_fencing
-from hashell.status.crm_mon.jsonform import report_json
+from hashell.status.crm_mon.json_output import report_json
+from hashell.status.crm_mon.report_input import Facts
 from hashell.status.crm_mon.sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
-from hashell.status.crm_mon.xmlform import report_xml
+from hashell.status.crm_mon.xml_report import report_xml
 from hashell.status.listing.attributes import write_attributes
-from hashell.status.listing.display import Display
+from hashell.status.listing.display_options import Display
 from hashell.status.listing.failures import shown_failures, write_failcounts, write_failed_actions
 from hashell.status.listing.html import HtmlOutline
-from hashell.status.listing.nodelist import write_nodes
-from hashell.status.listing.outline import Outline
-from hashell.status.listing.resourcelist import write_resources
+from hashell.status.listing.nested_list_writer import Outline
+from hashell.status.listing.node_list import write_nodes
+from hashell.status.listing.resource_list import write_resources
 
 _MAX_HEADLINES = 3
 

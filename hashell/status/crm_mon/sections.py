@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import cmp_to_key
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import describe_exit_code
+from hashell.model.agent_result_codes import describe_exit_code
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
 from hashell.status.listing.failures import failcount_text, format_ctime, node_histories, nodes_with_state
-from hashell.status.listing.nodelist import node_title
+from hashell.status.listing.node_list import node_title
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.crm_mon.facts import Facts
-    from hashell.status.listing.outline import Outline
+    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.listing.nested_list_writer import Outline
 
 
 class HistoryLine:
@@ -98,7 +98,7 @@ def write_tickets(facts: Facts, out: Outline) -> None:
 
 def bans(facts: Facts) -> Iterator[tuple[str, Resource, Node, int, bool]]:
     """Yield each negative location score as (constraint id, resource, node, score, promoted role only)."""
-    from hashell.stack.pengine.kinds import Role
+    from hashell.stack.pengine.enums import Role
 
     for location in reversed(facts.ws.location_constraints):
         if not location.id.startswith(facts.display.ban_prefix):

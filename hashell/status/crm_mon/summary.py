@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.status.listing.failures import format_ctime
-from hashell.status.listing.nodelist import feature_set, node_title
+from hashell.status.listing.node_list import feature_set, node_title
 
 if TYPE_CHECKING:
-    from hashell.status.crm_mon.facts import Facts
-    from hashell.status.listing.outline import Outline
+    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.listing.nested_list_writer import Outline
 
 
 @dataclass(frozen=True)

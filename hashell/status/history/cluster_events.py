@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 from hashell.lightclass import replace
 from hashell.model.events import Event, EventId
-from hashell.model.text.excerpts import summarize
-from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import find_losses
-from hashell.status.history.names import Names
+from hashell.model.text.output_excerpts import summarize
+from hashell.status.history.cib_names import Names
+from hashell.status.history.failover_analysis import find_losses
+from hashell.status.history.log_parser import LogLine
 
 #: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0

@@ -21,8 +21,8 @@ from hashell.status.history.archive import unpack
 from hashell.status.history.cache import ensure_cached_dir
 from hashell.status.history.collector import read_log_tail
 from hashell.status.history.fetcher import log_directories
-from hashell.status.history.legacy import is_verbose
-from hashell.status.history.logtext import Clock, LogLine, merge_logs, offset_in, read_lines
+from hashell.status.history.legacy_log_parser import is_verbose
+from hashell.status.history.log_parser import Clock, LogLine, merge_logs, offset_in, read_lines
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
 _SAVE_DELAY = 2.0  # maximum seconds between creating and saving an input

@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from hashell.client.cluster_source import FileSource, Source, embedded_dir, embedded_nodes
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import local_hostname, read_local_node_name
-from hashell.client.source import FileSource, Source, embedded_dir, embedded_nodes
 from hashell.lightclass import replace
 from hashell.model.values.scalars import integer
 from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.history.logtext import nearest_lines
+from hashell.status.history.log_parser import nearest_lines
 from hashell.status.history.records import PeInput, Records, read_input, records_in_place, stored_records
 
 # Maximum number of log lines shown, and the search window around a point in time, in seconds.

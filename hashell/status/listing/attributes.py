@@ -8,13 +8,13 @@ from hashell.model.query import CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
-from hashell.status.listing.nodelist import node_title
+from hashell.status.listing.node_list import node_title
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
-    from hashell.status.listing.display import Display
-    from hashell.status.listing.outline import Outline
+    from hashell.stack.pengine.working_set import WorkingSet
+    from hashell.status.listing.display_options import Display
+    from hashell.status.listing.nested_list_writer import Outline
 
 _HIDDEN = frozenset({"shutdown", "terminate", "standby"})
 _HIDDEN_PREFIXES = ("#", "fail-count", "last-failure")

@@ -5,21 +5,21 @@ from __future__ import annotations
 import datetime
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import describe_exec_status, describe_exit_code
+from hashell.model.agent_result_codes import describe_exec_status, describe_exit_code
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
-from hashell.status.listing.nodelist import node_title
+from hashell.status.listing.node_list import node_title
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
-    from hashell.status.listing.display import Display
-    from hashell.status.listing.outline import Outline
+    from hashell.stack.pengine.working_set import WorkingSet
+    from hashell.status.listing.display_options import Display
+    from hashell.status.listing.nested_list_writer import Outline
 
 
 def failcount_text(ws: WorkingSet, node: Node, rsc: Resource, name: str = "") -> tuple[str, int]:

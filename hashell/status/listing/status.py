@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.status.listing.attributes import write_attributes
-from hashell.status.listing.display import Display
+from hashell.status.listing.display_options import Display
 from hashell.status.listing.failures import shown_failures, write_failcounts, write_failed_actions
-from hashell.status.listing.nodelist import write_nodes
-from hashell.status.listing.resourcelist import write_resources
+from hashell.status.listing.node_list import write_nodes
+from hashell.status.listing.resource_list import write_resources
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
-    from hashell.status.listing.outline import Outline
+    from hashell.stack.pengine.working_set import WorkingSet
+    from hashell.status.listing.nested_list_writer import Outline
 
 
 def write_status(

@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import describe_agent_result
+from hashell.model.agent_result_codes import describe_agent_result
 from hashell.model.events import Event, EventId
 from hashell.model.operation import TransitionKey
-from hashell.model.operation.evidence import read_reason
+from hashell.model.operation.failure_records import read_reason
 from hashell.model.operation.history import is_failure
 from hashell.model.query.agents import read_agent
 from hashell.model.values.ids import base_name

@@ -8,14 +8,14 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.logtext import nearest_lines
-from hashell.status.history.losses import find_losses
+from hashell.status.history.failover_analysis import find_losses
+from hashell.status.history.failover_timeline import render_timeline
+from hashell.status.history.log_parser import nearest_lines
 from hashell.status.history.records import PeInput, Records, read_input
-from hashell.status.history.timeline import render_timeline
-from hashell.status.history.transitionlog import TransitionLog, is_step
+from hashell.status.history.transition_log import TransitionLog, is_step
 from hashell.status.past.comparison import diff_configurations
-from hashell.status.past.entries import Kind, TimelineEntry, mention_pattern
 from hashell.status.past.loader import Past
+from hashell.status.past.timeline_entries import Kind, TimelineEntry, mention_pattern
 from hashell.status.simulation.plans import plan_of
 from hashell.status.why.fencing import describe_fencing, headline
 

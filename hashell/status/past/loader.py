@@ -9,20 +9,20 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 
+from hashell.client.cluster_source import FileSource, LiveSource, Source
 from hashell.client.hosts import Host
-from hashell.client.source import FileSource, LiveSource, Source
 from hashell.client.undo.change import Change
 from hashell.client.undo.record import Record
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.status.history.cib_names import Names
 from hashell.status.history.fetcher import Progress
-from hashell.status.history.liverecords import LiveRecords, hosts_with_records
-from hashell.status.history.names import Names
+from hashell.status.history.live_cluster_records import LiveRecords, hosts_with_records
 from hashell.status.history.records import PeInput, Records, read_input, stored_records
 from hashell.status.history.replay import replay_of
-from hashell.status.past.decisions import decisions, placeholder_entry
-from hashell.status.past.entries import TimelineEntry, from_logs
+from hashell.status.past.timeline_entries import TimelineEntry, from_logs
+from hashell.status.past.transition_entries import decisions, placeholder_entry
 
 # Seconds spent analysing transitions before a batch is delivered.
 _BATCH_SECONDS = 0.5

@@ -19,8 +19,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.status.past.comparison import State, compare_states, state_at
 from hashell.status.past.details import explain_entry
-from hashell.status.past.entries import Kind, TimelineEntry
 from hashell.status.past.loader import Past, open_past
+from hashell.status.past.timeline_entries import Kind, TimelineEntry
 
 # Low priority, so as not to take CPU time from the cluster daemons.
 _NICE = 10

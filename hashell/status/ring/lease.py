@@ -6,17 +6,17 @@ import asyncio
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from hashell.client.source import LiveSource, Source
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.lease_policy.nodes import is_member
 from hashell.model.lease_policy.preconditions import find_forbidding_option, find_unmanaged_setting
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.ring.services import RING_QUERY_TIMEOUT, quorum, read_map
+from hashell.status.ring.membership_queries import RING_QUERY_TIMEOUT, quorum, read_map
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

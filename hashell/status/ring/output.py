@@ -8,7 +8,7 @@ from dataclasses import asdict
 from lxml import etree
 
 from hashell.status.ring.advice import advice
-from hashell.status.ring.tune import Proposal
+from hashell.status.ring.token_tuning import Proposal
 from hashell.status.ring.view import LinkView, RingView
 
 # Duplicate tokens are normal under load and during membership changes.

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
-from hashell.status.ring.absence import Absence, Membership
-from hashell.status.ring.nodelists import NodeLists
+from hashell.status.ring.absent_nodes import Absence, Membership
+from hashell.status.ring.node_list_comparison import NodeLists
 
 Maps = Mapping[str, object]
 _UNKNOWN = 0xFFFFFFFF

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.grammar.tree import CONTAINERS
+from hashell.grammar.syntax_tree import CONTAINERS
 from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.values.scalars import is_true
 from hashell.status.simulation.plans import Plan, plan_from, schedule_cib
@@ -15,7 +15,7 @@ from hashell.status.simulation.plans import Plan, plan_from, schedule_cib
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 #: The node attributes that count the failures of a resource, or one instance of it.
 _COUNTED = re.compile(r"(?:fail-count|last-failure)-(?P<name>[^#:]+)")

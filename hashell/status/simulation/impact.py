@@ -14,11 +14,11 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import enable_node_attribute, node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
+from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, compare, place, places
 from hashell.status.simulation.plans import plan_of, schedule_cib
-from hashell.status.simulation.record import as_if_down
-from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, compare, place, places
+from hashell.status.simulation.status_recorder import as_if_down
 
 Element = etree._Element
 _SHOWN = 6  # maximum number of resources named

@@ -11,19 +11,19 @@ from lxml import etree
 
 from hashell.client.fencing.coverage import find_fencing_gaps_at
 from hashell.model.lease_policy import SchedulerInputPreparer
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine import Schedule, schedule
-from hashell.stack.pengine.changes import ResourceChange, resource_changes
 from hashell.stack.pengine.graph.dot import build_dot
+from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
 from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.status.overwritten_start_records import restore_start_records
 from hashell.status.simulation.summary import CANNOT_FENCE, NodeAction, node_actions
-from hashell.status.start_records import restore_start_records
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 # The summary category of each kind of resource change.
 _COUNTED = {

@@ -18,7 +18,7 @@ from hashell.stack.pengine import Schedule, new_working_set, run
 from hashell.stack.pengine.gc_pause import collector_paused
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.listing.outline import Outline
+from hashell.status.listing.nested_list_writer import Outline
 from hashell.status.listing.status import write_status
 from hashell.status.simulation.events import Injections
 from hashell.status.simulation.summary import write_summary
@@ -26,7 +26,7 @@ from hashell.status.simulation.summary import write_summary
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.simulation.events import FailSpec
 
 
@@ -118,8 +118,8 @@ class Simulation:
         return cib
 
     def _inject(self, ws: WorkingSet) -> None:
-        from hashell.status.simulation.inject import inject
-        from hashell.status.simulation.record import Recorder
+        from hashell.status.simulation.event_injection import inject
+        from hashell.status.simulation.status_recorder import Recorder
 
         out = Outline()
         out.blank()
@@ -173,8 +173,8 @@ class Simulation:
     @collector_paused()
     def execute(self) -> bool:
         """Simulate the transition, show the revised status, and return whether the graph completed."""
-        from hashell.status.simulation.execute import Executor
-        from hashell.status.simulation.record import Recorder
+        from hashell.status.simulation.graph_executor import Executor
+        from hashell.status.simulation.status_recorder import Recorder
 
         assert self.result is not None and self.result.graph is not None
         ws = self.result.working_set

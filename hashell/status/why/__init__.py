@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Wait
 from hashell.model.operation.history import is_failure
-from hashell.model.waits import Wait
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState
-from hashell.status.why.answer import INCIDENT, Explanation
 from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explain import explain_resource
-from hashell.status.why.incidents import lead_with_failures
-from hashell.status.why.takeover import takeover_answers
+from hashell.status.why.explanation_model import INCIDENT, Explanation
+from hashell.status.why.failover_explanation import takeover_answers
+from hashell.status.why.failure_summary import lead_with_failures
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -67,7 +67,7 @@ def build_explanation(
 def render_explanation(explanation: Explanation, form: str) -> list[str]:
     """Render an explanation as lines of text, json or xml."""
     if form == "xml":
-        from hashell.status.jsontoxml import json_to_xml
+        from hashell.status.json_xml_converter import json_to_xml
 
         names = {"answers": "answer", "causes": "cause", "because": "cause", "output": "line"}
         return json_to_xml("explanation", explanation.as_json(), names).split("\n")

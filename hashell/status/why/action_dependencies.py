@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.actions import effective_quorum_policy
-from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy
-from hashell.stack.pengine.ledger import Kind
-from hashell.status.why.answer import Cause, shortest_first
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Act, Needs, QuorumPolicy
 from hashell.status.why.bans import MAX_CAUSE_DEPTH
-from hashell.status.why.nodes import node_causes
+from hashell.status.why.explanation_model import Cause, shortest_first
+from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Resource

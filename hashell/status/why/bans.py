@@ -9,11 +9,10 @@ from hashell.client.fencing.devices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
 from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.scores import score_text
-from hashell.stack.pengine.kinds import INF, Variant
-from hashell.stack.pengine.ledger import Entry, Kind
+from hashell.stack.pengine.decision_log import Entry, Kind
+from hashell.stack.pengine.enums import INF, Variant
 from hashell.stack.pengine.nodes import utilization_value
-from hashell.status.nodehealth import describe_health, worst_health
-from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause, shortest_first
+from hashell.status.node_health import describe_health, worst_health
 from hashell.status.why.colocations import (
     ColocationPartner,
     assigned_node_names,
@@ -21,9 +20,10 @@ from hashell.status.why.colocations import (
     find_colocation_partner,
     is_on,
 )
+from hashell.status.why.explanation_model import AVOIDED, Cause, is_soft_cause, shortest_first
 from hashell.status.why.failures import failure_causes
-from hashell.status.why.nodes import node_causes
 from hashell.status.why.scheduled_cib import is_ban
+from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.nodes import is_node_available
-from hashell.status.why.answer import Cause
 from hashell.status.why.bans import MAX_CAUSE_DEPTH, ban_causes
 from hashell.status.why.colocations import ColocationPartner, find_colocation_partner, is_on
+from hashell.status.why.explanation_model import Cause
 from hashell.status.why.scheduled_cib import is_ban
 
 if TYPE_CHECKING:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from hashell.stack.pengine.kinds import Role
-from hashell.stack.pengine.ledger import Kind
-from hashell.status.why.answer import Cause
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Role
+from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.ledger import Entry
+    from hashell.stack.pengine.decision_log import Entry
     from hashell.stack.pengine.state import Colocation, Node, Resource
     from hashell.status.why.scheduled_cib import Case
 

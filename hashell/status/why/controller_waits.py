@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.values.ids import base_name
-from hashell.model.waits import Wait, WaitReason
-from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
-from hashell.status.why.answer import Answer, Cause, Explanation
+from hashell.status.dc_wait_messages import NOTICEABLE, describe_wait, is_overdue
+from hashell.status.why.explanation_model import Answer, Cause, Explanation
 
 
 def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wait]) -> Explanation:

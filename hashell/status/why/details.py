@@ -10,16 +10,16 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
-from hashell.model.agent_codes import describe_agent_result
+from hashell.model.agent_result_codes import describe_agent_result
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.secrets import redact_configuration
-from hashell.model.text.excerpts import find_further_lines
+from hashell.model.text.output_excerpts import find_further_lines
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import integer_of
 from hashell.status.board.notices import describe_pending_node
-from hashell.status.history.operations import operation_name, runs_of
+from hashell.status.history.operation_statistics import operation_name, runs_of
 from hashell.status.simulation.cleared_failures import members
 from hashell.status.times import host_moment
 from hashell.status.why.explain import explain_resource

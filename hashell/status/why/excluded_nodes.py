@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from hashell.lightclass import replace
-from hashell.status.why.answer import Cause, Explanation
+from hashell.status.why.explanation_model import Cause, Explanation
 
 
 def mark_excluded_nodes(explanation: Explanation, excluded: Collection[str]) -> Explanation:

@@ -6,24 +6,24 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.stack.pengine.kinds import Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.queries import current_node
 from hashell.status.board.acl_filter import is_partial
 from hashell.status.board.build import build_board
-from hashell.status.listing.resourceline import is_lost
+from hashell.status.listing.resource_line import is_lost
 from hashell.status.why.action_dependencies import blocked_start_causes, pending_inputs, restart_causes
-from hashell.status.why.answer import Answer, Cause, Explanation, is_soft_cause, shortest_first
 from hashell.status.why.bans import ban_causes, clone_max_cause, location_name
+from hashell.status.why.clone_summary import condense_clone_answers
 from hashell.status.why.colocations import assigned_node_names
+from hashell.status.why.expired_rules import is_rule_expired
+from hashell.status.why.explanation_model import Answer, Cause, Explanation, is_soft_cause, shortest_first
 from hashell.status.why.failures import describe_last, repeated_failures
-from hashell.status.why.instances import condense_clone_answers
 from hashell.status.why.pending_operations import MIGRATING, describe_pending_operation, describe_pending_probes
 from hashell.status.why.placement import candidates, here_causes, leave_causes, not_there_causes
 from hashell.status.why.roles import role_answer
-from hashell.status.why.rules import is_rule_expired
 from hashell.status.why.scheduled_cib import Case
-from hashell.status.why.stopped import stopped_causes, unmanaged_causes
+from hashell.status.why.stopped_resources import stopped_causes, unmanaged_causes
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

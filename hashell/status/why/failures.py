@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.grammar.agents import package_of
-from hashell.model.agent_codes import describe_agent_result
-from hashell.model.operation.evidence import read_reason
+from hashell.model.agent_result_codes import describe_agent_result
+from hashell.model.operation.failure_records import read_reason
 from hashell.model.query.agents import read_agent
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine.kinds import INF
-from hashell.stack.pengine.ledger import Entry, Kind
+from hashell.stack.pengine.decision_log import Entry, Kind
+from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.board.failures import infer_exit_reason
-from hashell.status.why.answer import Answer, Cause
+from hashell.status.why.explanation_model import Answer, Cause
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -9,8 +9,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
-from hashell.status.history.losses import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
-from hashell.status.history.names import Names
+from hashell.status.history.cib_names import Names
+from hashell.status.history.failover_analysis import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
 from hashell.status.history.records import read_input
 from hashell.status.simulation.effects import format_name_list
 from hashell.status.simulation.plans import plan_of

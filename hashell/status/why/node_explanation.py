@@ -9,12 +9,12 @@ from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.status.board.build import build_board, find_connection_attempt
 from hashell.status.board.recent_fencing import find_causes
-from hashell.status.nodehealth import describe_health, is_banned_by_health
-from hashell.status.why.answer import Answer, Cause, Explanation
+from hashell.status.node_health import describe_health, is_banned_by_health
 from hashell.status.why.explain import ResolvingCase, explain_resource
+from hashell.status.why.explanation_model import Answer, Cause, Explanation
+from hashell.status.why.failure_summary import explain_fencing
 from hashell.status.why.fencing import describe_fencing_and_loss, headline
-from hashell.status.why.incidents import explain_fencing
-from hashell.status.why.nodes import node_causes
+from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scores import score_text
-from hashell.stack.pengine.kinds import INF
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.nodes import is_node_available
-from hashell.status.why.answer import AVOIDED, Cause, is_soft_cause
 from hashell.status.why.bans import ban_causes, contributions
 from hashell.status.why.colocated_placement import colocation_causes
+from hashell.status.why.explanation_model import AVOIDED, Cause, is_soft_cause
 from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:

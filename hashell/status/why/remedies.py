@@ -6,8 +6,8 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
-from hashell.model.remedies import commands_in
-from hashell.status.why.answer import Cause, Explanation, walk
+from hashell.model.command_hints import commands_in
+from hashell.status.why.explanation_model import Cause, Explanation, walk
 
 # The kinds of answer that may indicate a problem.
 _PROBLEM_QUESTIONS = ("stopped", "unmanaged", "waits", "failures", "changes")

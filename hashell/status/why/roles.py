@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scores import clip, score_text
 from hashell.stack.pengine.assign.promotable import promotion_score
-from hashell.stack.pengine.kinds import Role, parse_role
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Role, parse_role
 from hashell.status.why.action_dependencies import unrunnable_causes
-from hashell.status.why.answer import Answer, Cause
 from hashell.status.why.bans import location_name, pending_stop_cause, ticket_cause
 from hashell.status.why.colocations import assigned_node_names
+from hashell.status.why.explanation_model import Answer, Cause
 from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:

@@ -14,21 +14,21 @@ from hashell.model.query import CibQuery
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.dates import DateTime
 from hashell.stack.pengine import new_working_set, run
-from hashell.stack.pengine.changes import resource_changes
-from hashell.stack.pengine.kinds import INF, Variant
-from hashell.stack.pengine.ledger import ClearedFlag, Entry, Kind, Ledger
+from hashell.stack.pengine.decision_log import ClearedFlag, Entry, Kind, Ledger
+from hashell.stack.pengine.enums import INF, Variant
+from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.start_records import LEAVING, restore_start_records
+from hashell.status.overwritten_start_records import LEAVING, restore_start_records
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.changes import ResourceChange
     from hashell.stack.pengine.state import Action, Colocation, Node, Resource
-    from hashell.status.why.answer import Answer, Cause
+    from hashell.stack.pengine.transition_summary import ResourceChange
+    from hashell.status.why.explanation_model import Answer, Cause
 
 
 class Case(ABC):

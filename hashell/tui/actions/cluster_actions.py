@@ -11,11 +11,11 @@ from textual.app import SuspendNotSupported
 
 from hashell.api.action_edits import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
+from hashell.client.cluster_source import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
-from hashell.client.login import describe_user
 from hashell.client.progress import POLL_SECONDS
-from hashell.client.source import LiveSource
 from hashell.client.undo.change import Change
+from hashell.client.user_identity import describe_user
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration

@@ -11,8 +11,8 @@ from textual import events, on
 from textual.widgets import Static
 
 from hashell.authoring.draft.storage import DraftStore
+from hashell.client.cluster_source import Source
 from hashell.client.connection import Connection
-from hashell.client.source import Source
 from hashell.model.diagnostics import HashellError
 from hashell.tui.actions.view_actions import ViewActions
 from hashell.tui.changes.allowlist import refusal

@@ -13,7 +13,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
-from hashell.status.simulation.whatif import WhatIfResult, fail_resource, lose_node
+from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.why.details import DetailReport
 from hashell.tui.actions.cluster_actions import ClusterActions
 from hashell.tui.cluster_view import ClusterView

@@ -13,17 +13,17 @@ from lxml import etree
 from hashell.api.action_edits import Action, cib_edit_for, clear_overriding_attribute, rollback_edit
 from hashell.authoring.draft.command_log import redact_command
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import Refused
 from hashell.client.peer_fallback import running_peers
-from hashell.client.source import LiveSource, Source
 from hashell.client.tickets import ticket_attributes
 from hashell.client.undo.change import Change, effective_changes
 from hashell.client.undo.record import Record
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.build import read_board, read_node_state
-from hashell.status.fencingreasons import fail_on_fencing
+from hashell.status.fencing_reasons import fail_on_fencing
 from hashell.status.resource_move import Move
 from hashell.tui.changes.progress import ProgressCallback, wait_for_action, wait_until_idle
 from hashell.tui.changes.shell_command import run_command, split_command

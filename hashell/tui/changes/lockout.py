@@ -9,9 +9,9 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 
 from lxml import etree
 
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.hosts import local_hostname
-from hashell.client.login import ssh_connection
-from hashell.client.source import LiveSource, Source
+from hashell.client.user_identity import ssh_connection
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.diagnostics import HashellError

@@ -10,25 +10,25 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.api.action_edits import Action, cib_edit_for, rollback_edit
-from hashell.client.source import Source
+from hashell.client.cluster_source import Source
 from hashell.client.tickets import put_ticket, ticket_attributes
 from hashell.client.undo.change import Change
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import clear_node_attribute
-from hashell.grammar.edit.values import set_parameter
+from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.lightclass import dataclass
 from hashell.model.command_traits import CommandTraits
-from hashell.model.lease_policy.nodes import is_member
-from hashell.model.lease_policy.takeover import running_histories
+from hashell.model.lease_policy.early_failover import running_histories
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.status.board.build import build_board
 from hashell.status.ring.lease import read_expired_leases
 from hashell.status.ring.view import RingView
 from hashell.status.simulation.cleared_failures import without_failures
 from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
+from hashell.status.simulation.fault_tolerance import Survival
 from hashell.status.simulation.impact import describe_partition_risk, fencing_warnings_for_stop
-from hashell.status.simulation.record import as_if_down, as_if_up
-from hashell.status.simulation.survive import Survival
+from hashell.status.simulation.status_recorder import as_if_down, as_if_up
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.tui.changes.lockout import CibPrediction, predict_lockout

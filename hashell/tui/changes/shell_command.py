@@ -13,14 +13,14 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.authoring.draft.command_log import redact_command
+from hashell.client.cluster_source import FileSource, Source
 from hashell.client.diagnostics import Refused
 from hashell.client.progress import DEFAULT_SECONDS
-from hashell.client.source import FileSource, Source
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import has_secret_argument, redact_configuration
 from hashell.model.text.xml_format import parse
-from hashell.stack.interpreter import python_command
+from hashell.stack.python_invocation import python_command
 
 # Seconds that an interrupted command gets to clean up.
 _CLEANUP_SECONDS = 10.0

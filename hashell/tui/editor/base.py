@@ -14,12 +14,12 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.draft.completion_source import DraftReader
+from hashell.authoring.draft.config_tree import CLUSTER, FENCING, RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft, Finding
-from hashell.authoring.draft.outline import CLUSTER, FENCING, RULES, SERVICES, Entry
-from hashell.authoring.draft.reader import DraftReader
-from hashell.authoring.draft.unstartable import find_unstartable
+from hashell.authoring.draft.unstartable_resources import find_unstartable
 from hashell.authoring.object_diff import changed_lines, statement_lines
-from hashell.client.cibcommands import is_acl_filtered
+from hashell.client.cib_commands import is_acl_filtered
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.problem import abbreviate_names
@@ -28,13 +28,13 @@ from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.colours import difference_text, word_styles
 from hashell.tui.editor.draft_worker import DraftWorker
-from hashell.tui.editor.finding_lines import finding_lines
-from hashell.tui.editor.forecaster import ACL_RESTRICTED_FORECAST, Forecaster
 from hashell.tui.editor.keys import COMMANDS, with_editor_keys
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.editor.object_status import describe_fencing, object_status_lines
+from hashell.tui.editor.scheduler_preview import ACL_RESTRICTED_FORECAST, Forecaster
 from hashell.tui.editor.text_view import TextView, highlight_statement
 from hashell.tui.editor.tree import ConfigurationTree
+from hashell.tui.editor.validation_summary import finding_lines
 from hashell.tui.panes.header import HeaderItem, footer_text, heading_text
 from hashell.tui.themes import palette
 from hashell.tui.widgets.key_hints import key_text

@@ -15,7 +15,7 @@ from hashell.tui.keys import key_for
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.source import Source
+    from hashell.client.cluster_source import Source
 
 _KEYS = "(These keys work on the board: Esc Esc returns there.{})"
 _UNDO = " z there rolls the change back."

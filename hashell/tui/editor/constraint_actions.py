@@ -8,14 +8,14 @@ from functools import partial
 
 from lxml import etree
 
+from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.outline import RULES, SERVICES, Entry
 from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.containers import sort_by_start_order
 from hashell.authoring.forms.factory import form_of
-from hashell.authoring.sentences.sentence import Sentence, new_rule, rule_of
+from hashell.authoring.sentences.constraint_sentence import Sentence, new_rule, rule_of
+from hashell.client.cluster_source import LiveSource
 from hashell.client.fence_probe import probe_device_in_cluster
-from hashell.client.source import LiveSource
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parse.parser import CrmParser
@@ -23,12 +23,12 @@ from hashell.grammar.sentences.dependencies import sentences_in
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.add_dialog import AddBox, agents_of
 from hashell.tui.editor.base import StudioBase
+from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.fencing_page import FencingPage
 from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.editor.pages import FencingScreen, GraphScreen
-from hashell.tui.editor.sentence_view import RuleView
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.typeahead import OPENING
 

@@ -11,12 +11,12 @@ from typing import TypeVar
 
 from lxml import etree
 
+from hashell.authoring.draft.config_tree import Entry, outline
 from hashell.authoring.draft.conflicts import DraftConflict
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.outline import Entry, outline
 from hashell.authoring.draft.storage import ResumedDraft
 from hashell.client.connection import Connection
-from hashell.client.login import describe_user
+from hashell.client.user_identity import describe_user
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError

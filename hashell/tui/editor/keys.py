@@ -5,7 +5,7 @@ None of these keys changes the cluster if it is pressed by mistake on the monito
 
 from __future__ import annotations
 
-from hashell.model.remedies import translate_commands
+from hashell.model.command_hints import translate_commands
 from hashell.tui.keys import Command, build_key_hints, find_key_hint
 
 COMMANDS: tuple[Command, ...] = (

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from lxml import etree
 
-from hashell.authoring.draft.outline import Entry
+from hashell.authoring.draft.config_tree import Entry
 from hashell.client.fencing.coverage import find_fencing_gaps
 from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.grammar.configuration import Configuration

@@ -19,13 +19,13 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.authoring.draft.draft import Draft, Finding
-from hashell.authoring.draft.unstartable import with_unstartable_stopped
-from hashell.client.cibcommands import is_acl_filtered
+from hashell.authoring.draft.unstartable_resources import with_unstartable_stopped
+from hashell.client.cib_commands import is_acl_filtered
+from hashell.client.cluster_source import FileSource, LiveSource, Source
 from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, failed
-from hashell.client.source import FileSource, LiveSource, Source
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
-from hashell.status.fencingreasons import FencingWatch
+from hashell.status.fencing_reasons import FencingWatch
 from hashell.status.ring.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
@@ -34,9 +34,9 @@ from hashell.tui.editor.commit_progress import new_problems, wait_for_commit
 from hashell.tui.editor.conflict_dialog import OverlapBox
 from hashell.tui.editor.draft_worker import DraftWorker
 from hashell.tui.editor.file_dialog import saved_message
-from hashell.tui.editor.forecaster import ACL_RESTRICTED_FORECAST, SimulationProcess
 from hashell.tui.editor.keys import with_editor_keys
 from hashell.tui.editor.review_text import EDITOR_KEYS_HINT, deferred_effects_warning, review_text
+from hashell.tui.editor.scheduler_preview import ACL_RESTRICTED_FORECAST, SimulationProcess
 from hashell.tui.panes.title_bar import Heading
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
 from hashell.tui.screens.dialogs import Confirm

@@ -9,7 +9,7 @@ from rich.style import Style
 from rich.text import Text
 
 from hashell.authoring.draft.draft import Finding
-from hashell.authoring.draft.unstartable import find_unstartable
+from hashell.authoring.draft.unstartable_resources import find_unstartable
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery

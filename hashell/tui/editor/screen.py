@@ -8,9 +8,9 @@ from pathlib import Path
 from textual import events
 from textual.binding import Binding
 
+from hashell.authoring.draft.config_tree import RULES, Entry, descendant_ids
 from hashell.authoring.draft.conflicts import DraftConflict
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.draft.outline import RULES, Entry, descendant_ids
 from hashell.authoring.forms.catalogue import AS_TEXT
 from hashell.authoring.forms.factory import form_of, new_form
 from hashell.grammar.configuration import Configuration

@@ -11,8 +11,8 @@ from textual.message import Message
 from textual.widgets import OptionList, TextArea
 from textual.widgets.option_list import Option
 
-from hashell.authoring.candidates import Candidate
 from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.completion_candidates import Candidate
 from hashell.authoring.highlighting import ClusterLookup, Span, first_error_span, statement_spans
 from hashell.authoring.partial_input import join_continuations, needs_continuation, split_partial
 from hashell.authoring.statement_completion import complete_statement, statement_words

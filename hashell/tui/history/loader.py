@@ -11,11 +11,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from hashell.client.cluster_source import FileSource
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.source import FileSource
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
-from hashell.status.past.entries import TimelineEntry
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 from hashell.status.past.service import decode_entry
+from hashell.status.past.timeline_entries import TimelineEntry
 from hashell.tui.sources.targets import MonitorTarget
 
 # Maximum length of a line from the child process, in bytes.

@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING
 
 from hashell.api.action_edits import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
-from hashell.client.login import describe_user
+from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
 from hashell.status.board.notices import format_problem_count
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
-from hashell.status.simulation.whatif import WhatIfResult, fail_resource, lose_node
+from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.why.details import DetailReport, build_node_details, build_resource_details
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
 from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.changes.shell_command import classify_command
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.endpoints import EndpointSelector
+from hashell.tui.connection_failover import EndpointSelector
 from hashell.tui.plain.commands import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
 from hashell.tui.plain.formatting import (
     changed_lines,

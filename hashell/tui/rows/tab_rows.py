@@ -11,7 +11,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot, TicketView
 from hashell.status.board.views import Board
-from hashell.status.history.operations import AgentTimes, OperationLog
+from hashell.status.history.operation_statistics import AgentTimes, OperationLog
 from hashell.status.ring.view import RingView
 from hashell.tui.widgets.grid import Row
 

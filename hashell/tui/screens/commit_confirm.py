@@ -12,9 +12,9 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Label
 
+from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.commit_confirm import UnconfirmedChange, read_decision
 from hashell.client.guard import Guard
-from hashell.client.source import LiveSource, Source
 from hashell.settings import NodeSettings
 from hashell.tui.changes.lockout import Lockout, predict_lockout
 from hashell.tui.changes.preview import PlannedChange

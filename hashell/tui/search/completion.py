@@ -6,8 +6,8 @@ import asyncio
 import os
 from collections.abc import Callable
 
-from hashell.client.source import FileSource, Source
-from hashell.stack.interpreter import python_command
+from hashell.client.cluster_source import FileSource, Source
+from hashell.stack.python_invocation import python_command
 from hashell.tui.changes.allowlist import allows_prefix
 
 # Timeout for a completion request, in seconds.

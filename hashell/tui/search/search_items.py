@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from lxml import etree
 
-from hashell.authoring.draft.outline import RULES, Entry, outline
+from hashell.authoring.draft.config_tree import RULES, Entry, outline
 from hashell.grammar.cib import Cib
 from hashell.grammar.sentences.dependencies import sentences_in
 from hashell.status.board.views import Board, ResourceView

@@ -12,7 +12,7 @@ from subprocess import DEVNULL, PIPE
 
 from hashell.health.results import Check, State
 from hashell.lightclass import replace
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board
 

@@ -20,8 +20,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_controller
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.live.frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
+from hashell.status.live.stream_frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
 from hashell.status.ring.view import RingView
 
 PREFIX = "ssh:"

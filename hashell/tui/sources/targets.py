@@ -12,27 +12,35 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import (
+    FileSource,
+    LiveSource,
+    Source,
+    embedded_dir,
+    embedded_nodes,
+    find_source,
+    is_crm_file,
+)
 from hashell.client.connect import open_cluster
+from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.hosts import local_hostname, read_local_conf
-from hashell.client.source import FileSource, LiveSource, Source, embedded_dir, embedded_nodes, find_source, is_crm_file
-from hashell.client.waits import read_waits
 from hashell.lightclass import dataclass, replace
+from hashell.model.dc_wait_reasons import Wait
 from hashell.model.diagnostics import HashellError
-from hashell.model.waits import Wait
 from hashell.settings import NodeSettings
 from hashell.status.board.config_only import mark_config_only
 from hashell.status.board.config_warnings import with_warnings
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.failure_rate import FailureRateTracker
-from hashell.status.fencingreasons import FencingReasons
+from hashell.status.fencing_reasons import FencingReasons
 from hashell.status.history.replay import Replay, replay_in, replay_of
-from hashell.status.live.controllers import ControllerWatch
-from hashell.status.live.reader import Reader
-from hashell.status.ring.collect import read_ring
+from hashell.status.live.hung_controller_watch import ControllerWatch
+from hashell.status.live.snapshot_reader import Reader
 from hashell.status.ring.lease import LeaseView, lease_of
+from hashell.status.ring.status_collector import read_ring
 from hashell.status.ring.view import RingView
 from hashell.tui.changes.executor import ChangeExecutor, ClusterChangeExecutor
 from hashell.tui.sources.feed import SnapshotSource

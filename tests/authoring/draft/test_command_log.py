@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.authoring.draft.command_log import LoggedCommand, format_script
 from hashell.authoring.draft.draft import Draft
+from hashell.client.cluster_source import FileSource
 from hashell.client.connection import Connection
-from hashell.client.source import FileSource
 from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster
 

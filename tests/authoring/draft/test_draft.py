@@ -13,8 +13,8 @@ from lxml import etree
 from hashell.authoring.draft.command_log import redact_command
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.draft.storage import DraftStore
+from hashell.client.cluster_source import FileSource
 from hashell.client.connection import Connection
-from hashell.client.source import FileSource
 from hashell.client.undo.change import revert_changes
 from hashell.client.undo.record import Record
 from hashell.model.diagnostics import HashellError
@@ -260,7 +260,7 @@ DIES = f"""
 import os, sys
 from hashell.authoring.draft.draft import Draft
 from hashell.client.connection import Connection
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from pathlib import Path
 
 draft = Draft(Connection(place=lambda: FileSource(Path(sys.argv[1]))))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.draft.replacement import put_statements
+from hashell.authoring.draft.object_replacement import put_statements
 from hashell.authoring.forms.factory import form_of, new_form
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError

@@ -8,12 +8,12 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.authoring.draft.replacement import put_statements
+from hashell.authoring.draft.object_replacement import put_statements
 from hashell.authoring.examples import EXAMPLES
 from hashell.authoring.forms.factory import form_of
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.tree import keyword_of
+from hashell.grammar.syntax_tree import keyword_of
 from tests.authoring.forms.desk import DESK, PARSER, configured
 from tests.conformance.crm_vectors import load
 from tests.conformance.scheduler_runner import cases_dir

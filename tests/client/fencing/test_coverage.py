@@ -8,25 +8,25 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.client.cib_file import CibFile
+from hashell.client.cluster_source import FileSource
 from hashell.client.fencing.coverage import FencingGap, device_users, find_fencing_gaps
 from hashell.client.fencing.devices import find_nodes_with_failed_fencing
-from hashell.client.file import CibFile
-from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.edit.placement import ban
-from hashell.shell.classification import classify_command
+from hashell.shell.command_classification import classify_command
 from hashell.stack.stonithd.configuration import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
 from hashell.status.resource_move import Move
 from hashell.status.simulation.effects import effects
+from hashell.status.simulation.fault_tolerance import Loss, Survival
+from hashell.status.simulation.fault_tolerance_report import table_data, table_lines
 from hashell.status.simulation.impact import fencing_warnings_for_stop
 from hashell.status.simulation.plans import plan_of
-from hashell.status.simulation.record import as_if_down
-from hashell.status.simulation.survival_report import table_data, table_lines
-from hashell.status.simulation.survive import Loss, Survival
+from hashell.status.simulation.status_recorder import as_if_down
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node

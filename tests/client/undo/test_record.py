@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.client.cluster_source import FileSource, LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import FileSource, LiveSource
 from hashell.client.undo import record as module
 from hashell.client.undo.record import FORGET, Record, record_directory
 from hashell.settings import NodeSettings

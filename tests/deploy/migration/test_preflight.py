@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import this_host
-from hashell.deploy.migration.facts import Facts, gather_facts, parse_facts
+from hashell.deploy.migration.host_facts import Facts, gather_facts, parse_facts
 from hashell.deploy.migration.preflight import (
     check_boot_units,
     check_configuration,
@@ -17,7 +17,7 @@ from hashell.deploy.migration.preflight import (
     check_stack_switch,
     required_files,
 )
-from hashell.deploy.migration.stacks import HASHELL, PACEMAKER, Services, Stack
+from hashell.deploy.migration.stack_control import HASHELL, PACEMAKER, Services, Stack
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.release import VERSION
@@ -108,7 +108,7 @@ def test_fence_agents_are_looked_for_where_each_stack_finds_them(
     monkeypatch.setattr("hashell.ra.fence.PLUGINS", tmp_path / "lib")
     monkeypatch.setattr("hashell.ra.fence._PLUGINS_64", tmp_path / "lib64")
     monkeypatch.setattr("hashell.ra.fence._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
-    monkeypatch.setattr("hashell.deploy.migration.stacks.query_units", lambda host: Services({}))
+    monkeypatch.setattr("hashell.deploy.migration.stack_control.query_units", lambda host: Services({}))
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).touch(0o755)
     found = cib(resources=f'<template id="t" class="stonith" type="{agent}"/><primitive id="pdu" template="t"/>')

@@ -12,10 +12,10 @@ import pytest
 from hashell.deploy.migration import cib_markers, rolling, saved_job
 from hashell.deploy.migration.restart import Restart
 from hashell.deploy.migration.saved_job import RollingJob
-from hashell.deploy.migration.stacks import STACKS
+from hashell.deploy.migration.stack_control import STACKS
 from hashell.deploy.migration.switch_stack import SwitchStack
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.rolling_markers import INSTALL, RollingMarker
+from hashell.model.rolling_upgrade_markers import INSTALL, RollingMarker
 from tests.deploy.migration.world import NAMES, Watcher, World, machines
 
 

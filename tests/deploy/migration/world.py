@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
-from hashell.deploy.migration.stacks import HASHELL, PACEMAKER
+from hashell.deploy.migration.stack_control import HASHELL, PACEMAKER
 from hashell.grammar.cib import Cib
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse

@@ -17,13 +17,13 @@ from hashell.deploy import cluster_join, cluster_remove, geo
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan
-from hashell.deploy.ring import conffile, quorumdevice
+from hashell.deploy.ring import conf_updates, quorum_device
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.cluster import hostfiles, sbd
+from hashell.shell.commands.cluster import run_copy_diff, sbd
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
 HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
@@ -50,19 +50,19 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
         return subprocess.CompletedProcess(command, 0, said.encode(), b"")
 
     monkeypatch.setattr(Host, "run", run)
-    monkeypatch.setattr(conffile, "check_machines", quiet)
+    monkeypatch.setattr(conf_updates, "check_machines", quiet)
     for module in (cluster_join, cluster_remove):
         monkeypatch.setattr(module, "lock_node_list", lambda *_: nullcontext())
     return files
 
 
 WAYS: dict[str, Callable[[], Plan]] = {
-    "push": lambda: conffile.plan_copy(OWN.conf(), OWN, HOSTS[1:]),
-    "rename": lambda: conffile.plan_name(quiet, RUNNING, HOSTS, OWN, "shop"),
-    "link": lambda: conffile.plan_links(
+    "push": lambda: conf_updates.plan_copy(OWN.conf(), OWN, HOSTS[1:]),
+    "rename": lambda: conf_updates.plan_name(quiet, RUNNING, HOSTS, OWN, "shop"),
+    "link": lambda: conf_updates.plan_links(
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
-    "device": lambda: quorumdevice.plan(HOSTS, quiet),
+    "device": lambda: quorum_device.plan(HOSTS, quiet),
     "remove": lambda: cluster_remove.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
     "geo": lambda: geo.plan_site(
         RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"
@@ -117,10 +117,10 @@ def test_the_key_of_a_machine_that_was_removed_is_not_copied(
     files["node2"] = conf(2, 3)
     settings = replace(NodeSettings(), authkey=tmp_path / "authkey")
     settings.authkey.write_text("former")
-    monkeypatch.setattr(hostfiles, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
+    monkeypatch.setattr(run_copy_diff, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
     session = cast(Session, SimpleNamespace(options=SimpleNamespace(force=False), note=quiet, environ=dict))
     with pytest.raises(HashellError, match="without node1"):
-        hostfiles.copy(session, [str(settings.authkey)])
+        run_copy_diff.copy(session, [str(settings.authkey)])
 
 
 @pytest.mark.parametrize(("theirs", "stopped"), [(conf(3), False), (conf(1, 2, 3), True)], ids=["left", "member"])

@@ -11,7 +11,7 @@ from hashell.client.hosts import Host
 from hashell.deploy.ring import removed_node
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 
 def conf(*names: str, cluster: str = "web") -> str:

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from hashell.client.file import CibFile
-from hashell.client.source import FileSource
+from hashell.client.cib_file import CibFile
+from hashell.client.cluster_source import FileSource
 from hashell.deploy.sbd.fencing import delete_devices
 from hashell.model.query import CibQuery
 from tests.hashellcommand import Hashell

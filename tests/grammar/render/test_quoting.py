@@ -2,8 +2,8 @@
 
 from itertools import product
 
-from hashell.grammar.lines import logical_lines, split_words
 from hashell.grammar.render.quoting import quote
+from hashell.grammar.tokenizer import logical_lines, split_words
 
 
 def test_backslashes_and_quotes_survive_in_every_position() -> None:

@@ -10,12 +10,12 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.ids import IdStore, assign
-from hashell.grammar.lines import logical_lines
 from hashell.grammar.render.clauses import Style
+from hashell.grammar.sentences.constraint_descriptions import sentence
 from hashell.grammar.sentences.constraint_fields import read_constraint_fields
-from hashell.grammar.sentences.phrases import sentence
-from hashell.grammar.sentences.statements import render_constraint
-from hashell.grammar.tree import CONSTRAINTS
+from hashell.grammar.sentences.crm_syntax import render_constraint
+from hashell.grammar.syntax_tree import CONSTRAINTS
+from hashell.grammar.tokenizer import logical_lines
 from tests.grammar.sentences.constraints import of_the_scheduler, recorded
 
 #: Of the constraints of each source, how many the language itself has no words for: they are shown as XML.

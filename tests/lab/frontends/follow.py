@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 
-from hashell.client.source import find_source
+from hashell.client.cluster_source import find_source
 from hashell.status.board.snapshot import Snapshot
 from hashell.tui.sources.feed import Feed
 from hashell.tui.sources.targets import target_for_source

@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.stack.wire.access.table import TABLE
-from hashell.stack.wire.access.verdicts import AllowedUsers
+from hashell.stack.wire.access.permission_rules import AllowedUsers
+from hashell.stack.wire.access.permission_table import TABLE
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOST_LIB, Host, wait_for

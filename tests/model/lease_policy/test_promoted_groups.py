@@ -9,8 +9,17 @@ from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.transition.graph import unpack
 from hashell.status.why.explain import explain_resource
 from tests.simulation.policy import decide
-from tests.stack.crmd.transition.test_dependents import EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
-from tests.stack.crmd.transition.test_promotions import ELSEWHERE
+from tests.stack.crmd.transition.test_dependent_actions import (
+    EVERYWHERE,
+    GROUP,
+    PROMOTABLE,
+    R,
+    clone,
+    cluster,
+    order,
+    pairs,
+)
+from tests.stack.crmd.transition.test_promotion_safety import ELSEWHERE
 
 AFTER = order("all", "x", 'first-action="promote" then-action="start"')
 BESIDE = '<rsc_colocation id="c" rsc="x" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>'

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest

@@ -13,13 +13,13 @@ from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.deploy.remotes.fencing import check_coverage
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.node_references import find_exclusive_references
+from hashell.model.lease_policy.early_failover import find_early_failover_candidates
 from hashell.model.lease_policy.eligibility import coverage_of
 from hashell.model.lease_policy.start_order import Sequences
-from hashell.model.lease_policy.takeover import find_early_failover_candidates
 from hashell.shell.session import Session
+from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.hypothetical_cluster import as_if_started
 from hashell.status.simulation.plans import plan_of
-from hashell.status.takeover import takeovers
 from tests.hashellcommand import Hashell
 from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates
 

@@ -6,7 +6,7 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent

@@ -76,7 +76,7 @@ FAULTS = (
     ),
     Fault(
         "decides-without-quorum",
-        f"{_CRMD}.scheduler.invoke",
+        f"{_CRMD}.scheduler.invocation",
         "Scheduling._prepare_input",
         '"true" if self.ctx.have_quorum else',
         '"true" if True else',
@@ -84,7 +84,7 @@ FAULTS = (
     ),
     Fault(
         "decides-too-early",
-        f"{_CRMD}.scheduler.invoke",
+        f"{_CRMD}.scheduler.invocation",
         "Scheduling._wait_for_updates",
         "self._changes_pending() or",
         "",
@@ -92,7 +92,7 @@ FAULTS = (
     ),
     Fault(
         "overtaken-answer-counts",
-        f"{_CRMD}.scheduler.invoke",
+        f"{_CRMD}.scheduler.invocation",
         "Scheduling.scheduled",
         "reference != self._awaited or",
         "",
@@ -123,7 +123,7 @@ FAULTS = (
     ),
     Fault(
         "failures-do-not-abort",
-        f"{_CRMD}.transition.events",
+        f"{_CRMD}.transition.operation_results",
         "Results._handle_action_result",
         "!= key.target_rc and not ignored",
         "== 999",
@@ -139,7 +139,7 @@ FAULTS = (
     ),
     Fault(
         "changed-configuration-ignored",
-        f"{_CRMD}.transition.aborts",
+        f"{_CRMD}.transition.abort_detection",
         "_analyze_change",
         'yield AbortReason("Configuration change")',
         "return",

@@ -7,7 +7,7 @@ from tests.simulation.planted.fault import Fault
 _TOTEM = "stack.membership.totem"
 _ORDER, _RECOVERY, _GATHER = f"{_TOTEM}.ordering", f"{_TOTEM}.recovery", f"{_TOTEM}.core"
 _CPG, _SYNC = "stack.membership.cpg.core", "stack.membership.sync.core"
-_VOTES, _SUM = "stack.membership.votequorum.core", "stack.membership.votequorum.arithmetic"
+_VOTES, _SUM = "stack.membership.votequorum.core", "stack.membership.votequorum.quorum_calculation"
 
 FAULTS = (
     Fault("old-token-counts", _ORDER, "Ordering.receive_token", "if lte(token.token_seq", "if lt(token.token_seq"),

@@ -13,8 +13,8 @@ from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import unpack
 

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.operation import Operation
 from hashell.stack.crmd.compat import inherited_resources
 from hashell.stack.crmd.effects import AttrdUpdate
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld

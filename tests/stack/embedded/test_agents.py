@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
 from hashell.status.board.build import read_board

@@ -20,8 +20,8 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.core import DAEMONS

@@ -16,11 +16,11 @@ from pathlib import Path
 import pytest
 
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.board.build import read_board
 from hashell.status.board.views import Board
 from tests.patience import DEADLINE

@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster, __main__
 from hashell.stack.embedded.layout import Plan, corosync_conf, make_prefix, node_settings, remote_settings
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.supervisor.process_cleanup import marked_processes
 from tests.patience import DEADLINE
 
 REPO = Path(__file__).resolve().parents[3]

@@ -17,8 +17,8 @@ from typing import Any
 import pytest
 from lxml import etree
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
-from hashell.client.source import LiveSource
 from hashell.model.cib.document import CallOption
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.stack.embedded.layout import Plan, make_prefix
 from hashell.stack.embedded.remotes import Remotes
-from hashell.stack.supervisor.marked import marked_processes
+from hashell.stack.supervisor.process_cleanup import marked_processes
 
 
 def free_port() -> int:

@@ -15,14 +15,14 @@ from collections.abc import Callable
 from pathlib import Path
 from unittest.mock import patch
 
-from hashell.stack.lease import interfaces, kernel
+from hashell.stack.lease import bpf_syscalls, interfaces
 from hashell.stack.lease.address_guard import LeaseGuard
-from hashell.stack.lease.assembler import Assembler
+from hashell.stack.lease.bpf_assembler import Assembler
+from hashell.stack.lease.bpf_program import NEXT
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
 from hashell.stack.lease.filter import HOME, Filter, pin_directory
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
 from hashell.stack.lease.interfaces import has_filter, list_interfaces
-from hashell.stack.lease.program import NEXT
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
 FAR = 10**12
@@ -191,7 +191,7 @@ async def _police(found: Filter) -> None:
     await keeper.close()
 
     with patch.object(interfaces, "_is_clsact", return_value=True), patch.object(interfaces, "has_filter"):
-        interfaces.put_filter(card, kernel.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
+        interfaces.put_filter(card, bpf_syscalls.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
     assert not has_filter(card)
     keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: "wire0" in keeper.failure)
@@ -251,6 +251,8 @@ def main(what: str) -> None:
 if __name__ == "__main__":
     # Kernels before 6.6 know no links.
     with (
-        contextlib.nullcontext() if sys.argv[1] == "links" else patch.object(kernel, "link_to_interface", _refuse_links)
+        contextlib.nullcontext()
+        if sys.argv[1] == "links"
+        else patch.object(bpf_syscalls, "link_to_interface", _refuse_links)
     ):
         main(sys.argv[2])

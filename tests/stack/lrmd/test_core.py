@@ -7,7 +7,7 @@ import sys
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.effects import (

@@ -18,12 +18,12 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect
 from hashell.stack.membership.daemon import main, ring_host
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.cpg import CpgService
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.membership.storage import RingStorage
 from hashell.stack.membership.totem.packets import ORF_TOKEN
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.wire.corosync import cmap, cpg, quorum
 from hashell.stack.wire.corosync.clients import (
     CfgClient,
@@ -33,7 +33,7 @@ from hashell.stack.wire.corosync.clients import (
     QuorumClient,
     VotequorumClient,
 )
-from hashell.stack.wire.ipc import sendqueue
+from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.frame import Credentials
 from tests.patience import DEADLINE
 
@@ -267,7 +267,7 @@ async def test_garbage_on_the_port_is_ignored_and_told_once(lab: Lab, caplog: py
 
 
 async def test_a_client_that_does_not_read_does_not_hold_the_ring(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sendqueue, "_STALLED_SECONDS", 0.1)
+    monkeypatch.setattr(send_queue, "_STALLED_SECONDS", 0.1)
     await lab.ring(1, 2)
     lazy, busy = Client(lab.settings(1)), Client(lab.settings(2))
     await lazy.join()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.latency import LatencyHistory
-from hashell.stack.membership.stalls import BEAT, BEATS, TICK, Clocks, Stalls
+from hashell.stack.membership.stall_detection import BEAT, BEATS, TICK, Clocks, Stalls
 
 
 def test_the_worst_counts_for_an_hour() -> None:

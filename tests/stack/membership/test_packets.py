@@ -18,7 +18,7 @@ from hashell.stack.membership.totem.packets import (
     RingId,
     decode,
 )
-from hashell.stack.membership.totem.variables import lt, lte
+from hashell.stack.membership.totem.ring_state import lt, lte
 
 RING = RingId(1, 0x1234)
 SAMPLES = [

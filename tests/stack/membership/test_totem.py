@@ -8,7 +8,7 @@ from hashell.stack.membership.effects import FlushSockets, SendPacket, StoreRing
 from hashell.stack.membership.totem.core import Totem
 from hashell.stack.membership.totem.packets import HoldCancel, Join, Mcast, MergeDetect, OrfToken, RingId, decode
 from hashell.stack.membership.totem.packing import GROUP_SYNC, Frame, encode_frame
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 from tests.simulation.network import RingNetwork, converged
 
 

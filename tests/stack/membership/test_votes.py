@@ -11,7 +11,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import QuorumChanged, Refused, StoreExpectedVotes, VotesChanged
 from hashell.stack.membership.totem.packets import RingId
-from hashell.stack.membership.votequorum.arithmetic import (
+from hashell.stack.membership.votequorum.quorum_calculation import (
     DeviceConfig,
     VoteConfig,
     VoteNode,

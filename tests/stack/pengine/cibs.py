@@ -10,7 +10,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.invariants import check_invariants
 from hashell.stack.pengine.state import Action, Resource
-from hashell.stack.pengine.workingset import WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 
 NOW = 1_700_000_000
 _UUID = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"

@@ -9,7 +9,7 @@ from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
-from hashell.stack.pengine.workingset import WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 
 NOW = 1_700_000_000
 DUMMY = 'class="ocf" provider="pacemaker" type="Dummy"'

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.pengine.actions.primitive import _STEP
-from hashell.stack.pengine.kinds import Role
+from hashell.stack.pengine.enums import Role
 from tests.stack.pengine.cibs import (
     action,
     cib,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.pengine.changes import resource_changes
+from hashell.stack.pengine.transition_summary import resource_changes
 from tests.stack.pengine.cibs import (
     action,
     cib,

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.glib_hash_order import iteration_order, string_hash
-from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.nodes import compare_capacity, is_node_available, name_key, sort_entries, to_single_precision
 from hashell.stack.pengine.state import Node, ScoredNode
 

@@ -8,9 +8,9 @@ from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.create.orderings import order_tasks, relate
+from hashell.stack.pengine.enums import Act, Rel
 from hashell.stack.pengine.graph.dot import build_dot
-from hashell.stack.pengine.kinds import Act, Rel
-from hashell.stack.pengine.order.inputs import deduplicate_inputs
+from hashell.stack.pengine.order.graph_inputs import deduplicate_inputs
 from hashell.stack.pengine.order.relation import FIRST, THEN, apply_effect
 from hashell.stack.pengine.state import Action
 from hashell.stack.pengine.unpack import unpack_cluster

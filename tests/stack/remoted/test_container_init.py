@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from hashell.stack.interpreter import with_hashell_pythonpath
+from hashell.stack.python_invocation import with_hashell_pythonpath
 from hashell.stack.remoted import container_init
 
 SETTINGS = """# for this host

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.model.text.xml_format import parse
 from hashell.stack.remoted.endpoints import RelayGate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.permission_rules import Verdict
 
 
 def test_only_root_asks_the_cluster_for_everything():

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.logfile import LineFormatter, LogFile
+from hashell.stack.log_file import LineFormatter, LogFile
 from hashell.stack.remoted.logs import configure_logging
 from hashell.stack.repeat_filter import RepeatFilter
 

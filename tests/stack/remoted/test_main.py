@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from hashell.stack.interpreter import python_command, with_hashell_pythonpath
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 
 
 def say(module: str, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:

@@ -33,7 +33,7 @@ def test_the_watchdog_must_be_there_and_faster(tmp_path, monkeypatch, told, proc
 def test_the_default_timeout_is_not_assumed(tmp_path, monkeypatch, environment):
     (tmp_path / "sbd.pid").write_text("77\n")
     monkeypatch.setattr(watchdog, "process_facts", lambda pid: ("sbd", 1))
-    monkeypatch.setattr("hashell.stack.envfiles.DIRECTORIES", (tmp_path,))
+    monkeypatch.setattr("hashell.stack.sysconfig_files.DIRECTORIES", (tmp_path,))
     assert not watchdog.is_watchdog_sufficient(
         parse('<lrmd_op lrmd_watchdog="10s"/>'), environment, tmp_path / "sbd.pid"
     )

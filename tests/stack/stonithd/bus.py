@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import parse
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import (
@@ -26,7 +26,7 @@ from hashell.stack.effects import (
     SetTimer,
 )
 from hashell.stack.stonithd.core import Fencer
-from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.process_identity import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts

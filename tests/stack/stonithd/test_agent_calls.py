@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.agent_codes import ExecStatus
 from hashell.model.agent_metadata import parse_metadata
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.ra.agent import FenceResult
 from hashell.stack.stonithd.configuration import FencingConfiguration
-from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status
 from tests.stack.stonithd.test_levels import topology
 

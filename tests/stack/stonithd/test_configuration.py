@@ -7,7 +7,7 @@ import pytest
 from hashell.model.text.xml_format import compact, parse
 from hashell.model.values.fence_hosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.stack.stonithd.configuration import FencingConfiguration, concerns_fencing, read_configuration
-from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.topology import LevelKey
 
 CIB = """<cib validate-with="pacemaker-4.0" crm_feature_set="3.20.0" epoch="1" num_updates="0" admin_epoch="0">

@@ -35,7 +35,7 @@ LOAD = "from hashell.stack import hashelld\nhashelld.load_daemons(hashelld.DAEMO
 
 def test_daemons_inherit_what_they_run_and_nothing_that_only_some_need_now_and_then():
     found = modules_after(LOAD)
-    used_later = {"hashell.stack.wire.peers.link", "hashell.ra.process", "hashell.ra.unitjobs"}
+    used_later = {"hashell.stack.wire.peers.link", "hashell.ra.process", "hashell.ra.systemd_jobs"}
     assert {spec.module for spec in hashelld.DAEMONS} | used_later <= found
     heavy = {"tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next"}
     assert not found & heavy

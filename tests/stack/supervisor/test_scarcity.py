@@ -16,8 +16,8 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.marked import kill_marked
-from hashell.stack.supervisor.nodelock import AlreadyRunning, NodeLock, pid_file
+from hashell.stack.supervisor.pid_file_lock import AlreadyRunning, NodeLock, pid_file
+from hashell.stack.supervisor.process_cleanup import kill_marked
 from hashell.stack.supervisor.startup_checks import running_pid
 from tests.stack.supervisor.test_node import DEADLINE, Node, until
 

@@ -14,7 +14,7 @@ import pytest
 from lxml import etree
 
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog import guard, manager, sbd
+from hashell.stack.watchdog import manager, sbd, self_fencing_status
 from hashell.stack.wire.corosync.cpg import Address
 from hashell.stack.wire.corosync.votequorum import INFO_QUORATE, INFO_TWONODE
 
@@ -93,10 +93,10 @@ async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, devi
     kept = manager.WatchdogManager(settings)
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     assert await heard(device) == b"\0" and await heard(device) == b"\0"
-    assert guard.own_file(settings).read_text() == f"{os.getpid()} 1000\n"
+    assert self_fencing_status.own_file(settings).read_text() == f"{os.getpid()} 1000\n"
     kept.stand_down()
     assert (await heard(device)).endswith(b"V")
-    assert guard.own_file(settings).exists(), "the others would remember a node without a watchdog"
+    assert self_fencing_status.own_file(settings).exists(), "the others would remember a node without a watchdog"
     for task in tasks:
         task.cancel()
     await kept.close()
@@ -133,7 +133,7 @@ async def test_one_that_fails_is_relied_on_no_more(
     relied_on, over = list[bool](), asyncio.Event()
 
     def feed(_watchdog: object) -> None:
-        relied_on.append(guard.own_file(settings).exists())
+        relied_on.append(self_fencing_status.own_file(settings).exists())
         if len(relied_on) == 2:
             raise OSError(19, "No such device")
         if len(relied_on) == 4:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog import guard, manager, sbd
+from hashell.stack.watchdog import manager, sbd, self_fencing_status
 from tests.stack.watchdog.nowayout import nowayout_driver
 from tests.stack.watchdog.test_manager import Surroundings, around
 
@@ -30,7 +30,7 @@ async def test_it_is_always_fed(tmp_path: Path, around: Surroundings, monkeypatc
                 while driver.timeout != timeout:
                     await asyncio.sleep(0.02)
                 await driver.wait_for_feeder()
-                assert guard.own_file(settings).exists() is (option != "0")
+                assert self_fencing_status.own_file(settings).exists() is (option != "0")
             kept.stand_down()
         await kept.close()
         await driver.wait_for_feeder()

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack import envfiles
-from hashell.stack.watchdog import device, guard, sbd
+from hashell.stack import sysconfig_files
+from hashell.stack.watchdog import device, sbd, self_fencing_status
 
 PID = 70
 WATCHDOG = "/dev/zero"  #: a character device that the test's sysfs declares a watchdog
@@ -41,7 +41,7 @@ class Node:
 
 @pytest.fixture
 def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Node:
-    monkeypatch.setattr(envfiles, "DIRECTORIES", (tmp_path / "default", tmp_path / "sysconfig"))
+    monkeypatch.setattr(sysconfig_files, "DIRECTORIES", (tmp_path / "default", tmp_path / "sysconfig"))
     monkeypatch.setattr(sbd, "PID_FILE", tmp_path / "sbd.pid")
     monkeypatch.setattr(sbd, "_PROC", tmp_path / "proc")
     monkeypatch.setattr(device, "_SYSFS", tmp_path / "sys")
@@ -122,18 +122,18 @@ def test_only_diskless_sbd_ends_with_the_node_even_without_settings(
 def test_a_crashing_pacemaker_watcher_guards_nothing(node, monkeypatch, cause):
     node.start_sbd(DISKLESS)
     settings = NodeSettings(corosync_conf=node.root / "corosync.conf")
-    assert guard.read_protection(settings).there and not guard.obstacle(settings)
+    assert self_fencing_status.read_protection(settings).there and not self_fencing_status.obstacle(settings)
     if cause == "no schemas":
         (node.root / "pacemaker.rng").unlink()
     else:
         monkeypatch.setattr(time, "clock_gettime", lambda clock: 0.1)
-    found = guard.read_protection(settings)
-    assert not found.there and not found.resets_in and found.problem in guard.obstacle(settings)
+    found = self_fencing_status.read_protection(settings)
+    assert not found.there and not found.resets_in and found.problem in self_fencing_status.obstacle(settings)
 
 
 @pytest.mark.parametrize(("encoding", "resets_in"), [("utf-8-sig", 30000), ("latin-1", 30000), ("utf-16", 0)])
 def test_encodings_are_read_but_utf16_is_no_evidence(node: Node, encoding: str, resets_in: int) -> None:
     node.start_sbd(DISKLESS)
-    envfiles.find_settings("sbd").write_bytes(f"# café\r{DISKLESS}\r".encode(encoding))
+    sysconfig_files.find_settings("sbd").write_bytes(f"# café\r{DISKLESS}\r".encode(encoding))
     sbd.PID_FILE.touch()
     assert (sbd.read_variables()["SBD_WATCHDOG_TIMEOUT"], sbd.resets_in()) == ("30", resets_in)

@@ -6,7 +6,7 @@ import uuid
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap, cpg, quorum
-from hashell.stack.wire.corosync.layout import CodecError, CsError, plain_response
+from hashell.stack.wire.corosync.binary_codec import CodecError, CsError, plain_response
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 
 

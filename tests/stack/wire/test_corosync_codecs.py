@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
-from hashell.stack.wire.corosync.layout import CodecError, Message, plain_response
+from hashell.stack.wire.corosync.binary_codec import CodecError, Message, plain_response
 
 A = cpg.Address
 GROUP = b"crmd\0"

@@ -6,7 +6,7 @@ import asyncio
 
 from hashell.model.timing import TOKEN_KEY, RingTiming
 from hashell.stack.wire.corosync.cmap import CmapType
-from hashell.stack.wire.corosync.timing import TimingTracker
+from hashell.stack.wire.corosync.membership_timeouts import TimingTracker
 from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing
 

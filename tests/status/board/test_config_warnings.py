@@ -12,7 +12,7 @@ from hashell.status.board.config_only import mark_config_only
 from hashell.status.board.config_warnings import with_warnings
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of
-from hashell.status.live.reader import Reader
+from hashell.status.live.snapshot_reader import Reader
 from tests.stack.pengine.cibs import cib, group, ran, state
 
 NOW = 1_700_000_000.0

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.shell.promptreader import PromptReader
+from hashell.shell.prompt_cluster_reader import PromptReader
 from hashell.shell.session import Options, Session
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.sources.targets import target_for_source

@@ -16,10 +16,10 @@ from hashell.status.board.pending_starts import GRACE, group_pending_starts, wit
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.board.views import Board
-from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report
-from hashell.status.listing.display import Display
-from hashell.status.live.reader import Reader
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.listing.display_options import Display
+from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from tests.stack.pengine.cibs import cib, clone, entry, group, primitive, ran, state

@@ -11,15 +11,15 @@ from lxml.etree import SubElement, _Element, fromstring, tostring
 
 from hashell.client.fencing.coverage import FencingGap
 from hashell.client.fencing.history import FencingEvent
-from hashell.model.rolling_markers import RollingMarker
+from hashell.model.rolling_upgrade_markers import RollingMarker
 from hashell.model.unresponsive_daemons import ATTRIBUTE, format_unresponsive
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board, NodeView
-from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
-from hashell.status.listing.display import Display
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.listing.display_options import Display
 from hashell.status.live.events import add_start_times
 from hashell.status.why.details import build_resource_details
 from hashell.status.why.node_explanation import explain_node

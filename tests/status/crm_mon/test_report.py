@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
+from hashell.status.crm_mon.report_input import facts_of
 from hashell.status.crm_mon.summary import head_of
-from hashell.status.listing.display import Display
+from hashell.status.listing.display_options import Display
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.why.situations import failed
 

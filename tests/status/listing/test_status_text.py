@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.agent_codes import describe_exit_code
+from hashell.model.agent_result_codes import describe_exit_code
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
-from hashell.status.listing.outline import Outline
+from hashell.status.listing.nested_list_writer import Outline
 from hashell.status.listing.status import write_status
 
 KEY = "1:1:{}:00000000-0000-0000-0000-000000000000"

@@ -6,8 +6,8 @@ import pytest
 
 from hashell.status.past.comparison import compare_states, state_at
 from hashell.status.past.details import explain_entry
-from hashell.status.past.entries import Kind, TimelineEntry
 from hashell.status.past.loader import Past, open_past
+from hashell.status.past.timeline_entries import Kind, TimelineEntry
 from tests.tui.pastfolder import AGO, past_folder
 
 NOW = 1_700_000_000.0

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.status.ring import output
 from hashell.status.ring.advice import advice
-from hashell.status.ring.tune import propose
+from hashell.status.ring.token_tuning import propose
 from hashell.status.ring.view import LinkView, RingView, view
 
 CONFIG: dict[str, object] = {

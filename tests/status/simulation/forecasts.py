@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.pengine.changes import ResourceChange
+from hashell.stack.pengine.transition_summary import ResourceChange
 from hashell.status.simulation.forecast import Forecast
 from hashell.status.simulation.plans import Plan
 from hashell.status.simulation.summary import NodeAction

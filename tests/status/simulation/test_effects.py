@@ -9,7 +9,7 @@ import pytest
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement, roles
-from hashell.grammar.edit.values import set_parameter
+from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.model.operation.digest import parameters_digest
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.simulation.affected_services import find_affected_services

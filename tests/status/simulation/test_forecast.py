@@ -9,14 +9,14 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
-from hashell.stack.interpreter import python_command
+from hashell.stack.python_invocation import python_command
 from hashell.status.simulation.events import FailSpec
 from hashell.status.simulation.forecast import Forecast, decode_forecast, forecast_of, node_loss_table
-from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.run import Request, Simulation
+from hashell.status.simulation.status_recorder import as_if_up
 from hashell.status.times import host_now
-from hashell.tui.editor.forecaster import SimulationProcess
 from hashell.tui.editor.review_text import review_text
+from hashell.tui.editor.scheduler_preview import SimulationProcess
 from tests.grammar.sentences.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter

@@ -8,8 +8,8 @@ import pytest
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_transient
+from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.placement import ban
-from hashell.grammar.edit.values import set_option
 from hashell.model.text.xml_format import parse
 from hashell.status.simulation.impact import (
     PredictedOutage,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.text.xml_format import parse
-from hashell.status.past.decisions import summarize_plan
+from hashell.status.past.transition_entries import summarize_plan
 from hashell.status.simulation.effects import effects
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.plans import plan_of

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.cli import main
 from hashell.model.text.xml_format import parse
-from hashell.shell.classification import classify_command
+from hashell.shell.command_classification import classify_command
 from hashell.shell.commandtable.root import root_level
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.why.details import build_resource_details

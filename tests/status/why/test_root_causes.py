@@ -6,10 +6,10 @@ import pytest
 from lxml import etree
 
 from hashell.status.why import explain
-from hashell.status.why.answer import Answer, walk
+from hashell.status.why.clone_summary import condense_clone_answers
 from hashell.status.why.explain import ResolvingCase, explain_resource
-from hashell.status.why.instances import condense_clone_answers
-from hashell.status.why.nodes import node_causes
+from hashell.status.why.explanation_model import Answer, walk
+from hashell.status.why.unavailable_nodes import node_causes
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.why.situations import failcount, failed, location
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.shell.classification import classify_command
+from hashell.shell.command_classification import classify_command
 from hashell.tui.app import Monitor
 from hashell.tui.changes import allowlist
 from hashell.tui.editor.screen import Studio

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.api.action_edits import Action
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.model.operation.digest import parameters_digest
 from hashell.settings import NodeSettings
 from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout

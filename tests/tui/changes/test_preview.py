@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.api.action_edits import Action
 from hashell.client.undo.change import change_between
 from hashell.grammar.edit.nodes import set_transient
-from hashell.shell.classification import classify_command
+from hashell.shell.command_classification import classify_command
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.why.details import build_node_details
 from hashell.tui.changes.preview import forecast, forecast_command, forecast_undo

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.api.action_edits import Action
 from hashell.client import progress
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board

@@ -14,9 +14,9 @@ from textual.widgets import Label
 from hashell.api.action_edits import Action, cib_edit_for
 from hashell.authoring.draft.command_log import format_script
 from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
+from hashell.client.cluster_source import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange
 from hashell.client.diagnostics import failed
-from hashell.client.source import LiveSource
 from hashell.client.undo.change import change_between
 from hashell.grammar.cib import Cib
 from hashell.settings import NodeSettings

@@ -10,7 +10,7 @@ from lxml import etree
 from textual.pilot import Pilot
 from textual.widgets import Static
 
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import pretty
 from hashell.tui.app import Monitor
 from hashell.tui.editor.add_dialog import AddBox

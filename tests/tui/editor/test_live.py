@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.model.cib.version import CibVersion
 from hashell.stack.wire.cib.client import CibClient
 from hashell.tui.app import Monitor

@@ -9,9 +9,9 @@ import pytest
 from lxml import etree
 from textual.pilot import Pilot
 
-from hashell.client.source import FileSource
-from hashell.status.simulation.record import as_if_up
+from hashell.client.cluster_source import FileSource
 from hashell.status.simulation.run import Request, Simulation
+from hashell.status.simulation.status_recorder import as_if_up
 from hashell.status.times import host_now
 from hashell.tui.app import Monitor
 from hashell.tui.editor.screen import Studio

@@ -20,8 +20,8 @@ from hashell.model.text.xml_format import pretty
 from hashell.tui.app import Monitor
 from hashell.tui.editor import review
 from hashell.tui.editor.conflict_dialog import OverlapBox
-from hashell.tui.editor.forecaster import SimulationProcess
 from hashell.tui.editor.review import Review
+from hashell.tui.editor.scheduler_preview import SimulationProcess
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
 from tests.status.clusters import cluster

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.authoring.draft.outline import SERVICES, Entry
+from hashell.authoring.draft.config_tree import SERVICES, Entry
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.roles import set_meta
-from hashell.grammar.edit.values import set_option
 from hashell.status.board.build import build_board
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hashell.client.source import LiveSource
+from hashell.client.cluster_source import LiveSource
 from hashell.tui.app import Monitor
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from hashell.tui.editor.add_dialog import AddBox
+from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FieldInput, FormView
 from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
-from hashell.tui.editor.sentence_view import RuleView
 from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.sources.targets import target_for_source

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from hashell.api.action_edits import Action
-from hashell.client.source import FileSource
+from hashell.client.cluster_source import FileSource
 from hashell.lightclass import replace
 from hashell.status.board.problem import Problem
-from hashell.tui import endpoints
+from hashell.tui import connection_failover
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.plain import session
 from hashell.tui.plain.commands import ACTIONS, QUERIES
@@ -88,7 +88,7 @@ async def test_a_monitor_that_cannot_tell_any_more_ends() -> None:
 
 
 async def test_who_listens_is_told_by_which_node_the_cluster_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(endpoints, "RETURN_SECONDS", 0.01)
+    monkeypatch.setattr(connection_failover, "RETURN_SECONDS", 0.01)
     stage, other = Stage(cluster(lost=3), name="node1"), Stage(name="node2")
     stage.cib.set("have-quorum", "0")
     stage.cib.find("status/node_state[@id='3']").set("expected", "member")

@@ -8,8 +8,8 @@ import time
 import pytest
 from textual.widgets import Label
 
+from hashell.client.cluster_source import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange
-from hashell.client.source import LiveSource
 from hashell.settings import NodeSettings
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor

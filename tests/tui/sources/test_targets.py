@@ -9,8 +9,8 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import LiveSource
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.source import LiveSource
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board

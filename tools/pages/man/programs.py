@@ -12,8 +12,8 @@ from hashell import demo
 from hashell.exporter import main as exporter
 from hashell.server import options as server
 from hashell.shell import simulate
-from hashell.shell.commandline import USAGE
-from hashell.shell.commandtypes import Level, iter_unique_levels
+from hashell.shell.command_types import Level, iter_unique_levels
+from hashell.shell.global_options import USAGE
 from hashell.shell.programs import PROGRAMS
 from hashell.tui import main as monitor
 from tools.pages.exitcodes import EXIT_CODES

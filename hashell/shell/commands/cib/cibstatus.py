@@ -23,7 +23,7 @@ from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.status.history.records import read_input
-from hashell.status.simulation.trial import TrialStatus
+from hashell.status.simulation.editable_status import TrialStatus
 
 Element = etree._Element
 OPERATIONS = ("monitor", "probe", "start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from")
@@ -109,8 +109,8 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def _inject(session: Session, **changes: object) -> None:
+    from hashell.status.simulation.event_injection import copy_with_injections
     from hashell.status.simulation.events import Injections
-    from hashell.status.simulation.inject import copy_with_injections
 
     trial = _simulated_status(session)
     wanted = replace(Injections(), **changes)  # type: ignore[arg-type]

@@ -13,9 +13,9 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
 from hashell.client.cluster import Cluster
+from hashell.client.cluster_source import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import NotConnected, Note, failed
-from hashell.client.source import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration

@@ -6,24 +6,24 @@ import tempfile
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from hashell.authoring.inputfiles import read_source_bytes
+from hashell.authoring.input_files import read_source_bytes
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts
 from hashell.deploy.plan import Plan, execute_plan
-from hashell.deploy.ring import conffile
-from hashell.deploy.ring.check import conf_warnings
+from hashell.deploy.ring import conf_updates
+from hashell.deploy.ring.conf_validation import conf_warnings
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES
-from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.cluster.hostfiles import print_differences
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.command_options import Arguments
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
+from hashell.shell.commands.cluster.run_copy_diff import print_differences
 from hashell.shell.commands.corosync import own_host
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.lines import decode_conf, is_portable
-from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
+from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.history.records import logs_of
 
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
@@ -31,7 +31,9 @@ _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 
 def change_conf(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     """Validate and apply an edit to the local corosync.conf, or to that of all embedded nodes. Raises HashellError."""
-    show_and_apply(session, conffile.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work))
+    show_and_apply(
+        session, conf_updates.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work)
+    )
 
 
 def show_and_apply(session: Session, plan: Plan) -> None:
@@ -92,7 +94,7 @@ def edit(session: Session, words: list[str]) -> None:
             session.note("nothing was changed")
             return
         try:
-            conffile.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
+            conf_updates.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
         except HashellError as error:
             if not session.terminal or session.has_agreed:
                 raise  # -y and -F would answer the prompt below with yes forever
@@ -104,7 +106,7 @@ def edit(session: Session, words: list[str]) -> None:
         own.write(own.settings.corosync_conf, encode_text(current))
         session.connection.count_change()
         session.note(
-            f"written; `corosync push` copies it to the other nodes; {conffile.activation_hint(current, before)}"
+            f"written; `corosync push` copies it to the other nodes; {conf_updates.activation_hint(current, before)}"
         )
         return
 
@@ -112,14 +114,14 @@ def edit(session: Session, words: list[str]) -> None:
 def push(session: Session, words: list[str]) -> None:
     """Copy the local corosync.conf to the named nodes, by default to all others."""
     own = own_host(session)
-    conffile.check_encoding(own, own.read(own.settings.corosync_conf))
+    conf_updates.check_encoding(own, own.read(own.settings.corosync_conf))
     text = _read_valid_conf(session, own, own)
     others = [host for host in chosen_hosts(session.environ(), words) if host.name != own.name]
     before = others[0].conf() if others else text
-    execute_plan(conffile.plan_copy(text, own, others, force=session.options.force), session.tell)
+    execute_plan(conf_updates.plan_copy(text, own, others, force=session.options.force), session.tell)
     for host in others:
         session.note(f"corosync.conf copied to {host.name}")
-    session.note(conffile.activation_hint(text, before))
+    session.note(conf_updates.activation_hint(text, before))
 
 
 def pull(session: Session, words: list[str]) -> None:
@@ -129,14 +131,14 @@ def pull(session: Session, words: list[str]) -> None:
     if other.name == own.name:
         raise failed(f"{own.name} is this node", "name another one", reason="local-node-named")
     text, before = _read_valid_conf(session, own, other), own.conf()
-    execute_plan(conffile.plan_copy(text, other, [own], force=True), session.tell)
-    session.note(f"corosync.conf copied from {other.name}; {conffile.activation_hint(text, before)}")
+    execute_plan(conf_updates.plan_copy(text, other, [own], force=True), session.tell)
+    session.note(f"corosync.conf copied from {other.name}; {conf_updates.activation_hint(text, before)}")
 
 
 def _read_valid_conf(session: Session, own: Host, origin: Host) -> str:
     """Return the corosync.conf of `origin` after validating it. Raises HashellError."""
     where = f"{origin.name}: corosync.conf"
-    return conffile.validate_for_hosts(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
+    return conf_updates.validate_for_hosts(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
 
 
 def diff(session: Session, words: Arguments) -> None:
@@ -144,7 +146,7 @@ def diff(session: Session, words: Arguments) -> None:
 
     def common(host: Host) -> bytes:
         """Return a host's file with the log path normalized, because it differs between embedded nodes."""
-        return encode_text(conffile.text_for(host.conf(), host, own))
+        return encode_text(conf_updates.text_for(host.conf(), host, own))
 
     own = own_host(session)
     hosts = chosen_hosts(session.environ(), words)
@@ -192,7 +194,7 @@ def _parse_link_arguments(words: list[str], usage: str) -> tuple[Mapping[str, st
 
 def _change_links(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     hosts, own = all_hosts(session.environ()), own_host(session)
-    show_and_apply(session, conffile.plan_links(session.tell, SessionCluster(session), hosts, own, work))
+    show_and_apply(session, conf_updates.plan_links(session.tell, SessionCluster(session), hosts, own, work))
 
 
 def link_add(session: Session, words: list[str]) -> None:

@@ -6,8 +6,8 @@ from hashell.client.hosts import all_hosts
 from hashell.deploy import geo
 from hashell.deploy.plan import execute_plan
 from hashell.model.diagnostics import HashellError
-from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.command_options import Arguments
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 

@@ -8,12 +8,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.health.context import Scope
-from hashell.health.devices import query_device
+from hashell.health.fence_devices import query_device
 from hashell.health.results import Report, State
 from hashell.health.runner import check_health
 from hashell.model.diagnostics import printable
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
 
 _COMMAND = "cluster health"

@@ -9,20 +9,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from hashell.api.waiting import take_baseline, wait_for_startup, wait_for_transition
+from hashell.client.cluster_source import LiveSource, is_running
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
-from hashell.client.remotenode import own_remote_node
-from hashell.client.source import LiveSource, is_running
+from hashell.client.remote_node_detection import own_remote_node
 from hashell.client.voter import nodes_to_ask
 from hashell.deploy import node
-from hashell.deploy.machines.unit import set_at_boot
+from hashell.deploy.machines.system_integration import set_at_boot
 from hashell.deploy.remotes import connection
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.commands.confirmations.outages import confirm_stop, confirm_voter_start
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -266,7 +266,7 @@ def restart(session: Session, words: Arguments) -> ExitCode:
 
 def _check_restart(session: Session, words: Arguments) -> None:
     """Raise HashellError if a node's configuration files would prevent it from starting again."""
-    from hashell.deploy.ring.conffile import check_files
+    from hashell.deploy.ring.conf_updates import check_files
 
     names = _parse_node_arguments(words, "restart")[1]
     if names:

@@ -8,14 +8,14 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy.migration import preflight, saved_job
 from hashell.deploy.migration.saved_job import RollingJob
-from hashell.deploy.migration.stacks import STACKS
+from hashell.deploy.migration.stack_control import STACKS
 from hashell.deploy.migration.switch_stack import SwitchStack
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.rolling_job import Job, check_job, check_names, member_hosts, run_job
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session

@@ -5,10 +5,10 @@ from __future__ import annotations
 from hashell.api.goals import Goal, State
 from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import Warned
-from hashell.health.unblock import plan_unblock
-from hashell.health.unblock import unblock as carry_out
+from hashell.health.wait_for_all_override import plan_unblock
+from hashell.health.wait_for_all_override import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
 
 

@@ -10,9 +10,9 @@ from hashell.deploy.remotes import add_remote, remove_remote
 from hashell.deploy.remotes.add_remote import RemoteOptions
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.commands.cluster.lifecycle import refuse_on_remote_node
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.commands.confirmations.outages import describe_outage
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session

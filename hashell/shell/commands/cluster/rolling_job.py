@@ -12,15 +12,15 @@ from hashell.client.hosts import Host, all_hosts, local_or_first, map_hosts
 from hashell.client.voter import resource_hosts
 from hashell.deploy.events import note
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.migration import facts, preflight, rolling, saved_job
-from hashell.deploy.migration.facts import Facts
+from hashell.deploy.migration import host_facts, preflight, rolling, saved_job
 from hashell.deploy.migration.health_checks import wait_healthy
+from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.node_plan import NodeOperation, plan
-from hashell.deploy.migration.releases import Release, version_skew_warnings
 from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.version_skew import Release, version_skew_warnings
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, replace
-from hashell.model import rolling_markers
+from hashell.model import rolling_upgrade_markers
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -102,7 +102,7 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
     found = _run_preflight(session, cluster, hosts, job)
     if not found.waiting and not begun:
         chosen = [Release(one.name, one.hashell) for one in found.machines if one.name in ordered.nodes]
-        unlike = list(version_skew_warnings(chosen)) if ordered.work == rolling_markers.INSTALL else []
+        unlike = list(version_skew_warnings(chosen)) if ordered.work == rolling_upgrade_markers.INSTALL else []
         session.tell(*unlike)
         done = "each node already runs its installed release" if unlike else "nothing is left to do"
         session.note(f"{' '.join(ordered.nodes)}: {done}")
@@ -133,7 +133,7 @@ def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host],
     """Inspect the hosts and the cluster, and return the findings. Raises HashellError if a host is unreachable."""
     ordered, cib = job.ordered, Cib(session.connection.read_cib())
     needed, chosen = job.files(cib), [host for host in hosts if host.name in ordered.nodes]
-    machines = map_hosts(hosts, lambda host: facts.gather_facts(host, needed))
+    machines = map_hosts(hosts, lambda host: host_facts.gather_facts(host, needed))
     waiting = [host for host, done in zip(chosen, map_hosts(chosen, job.work.is_done)) if not done]
     waiting.sort(key=partial(rolling.rank, cluster))
     conf = local_or_first(hosts).conf()
@@ -168,7 +168,7 @@ def _check_cluster_state(cluster: WatchedCluster, cib: Cib, ordered: RollingJob)
 
     If an earlier run was interrupted on a node, yield only a note, because problems are then expected.
     """
-    left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *rolling_markers.in_standby(cib.root)])
+    left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *rolling_upgrade_markers.in_standby(cib.root)])
     if left:
         yield Note(message=f"the work on {' '.join(left)} was interrupted and will be finished first")
         return

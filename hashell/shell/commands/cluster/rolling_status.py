@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agents import is_fence_agent
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board, ResourceView
 

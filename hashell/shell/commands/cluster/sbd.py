@@ -7,18 +7,18 @@ from collections.abc import Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts
 from hashell.deploy.plan import execute_plan
-from hashell.deploy.ring.conffile import check_one_cluster
+from hashell.deploy.ring.conf_updates import check_one_cluster
 from hashell.deploy.sbd import fencing, host_operations, rollout, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.characters import check_lines
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.model.text.suspicious_characters import check_lines
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
-from hashell.shell.timing import warn_of_unsafe_timing
-from hashell.stack.watchdog.variables import split_devices
+from hashell.shell.timeout_checks import warn_of_unsafe_timing
+from hashell.stack.watchdog.sbd_config_file import split_devices
 
 _SHOWN = ("disk_metadata", "sysconfig", "property")
 _PROPERTIES = (

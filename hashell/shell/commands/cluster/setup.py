@@ -9,26 +9,26 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
 from hashell.deploy import cluster_init, cluster_join, cluster_remove, stages
 from hashell.deploy.machines import packages
-from hashell.deploy.migration import releases
+from hashell.deploy.migration import version_skew
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import execute_plan
-from hashell.deploy.ring import conffile, quorumdevice
+from hashell.deploy.ring import conf_updates, quorum_device
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.grammar.checks.fence_race import RACE
 from hashell.grammar.edit.node_references import find_exclusive_references
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.commands.cluster.setup_options import parse_options, setup_usage_error
 from hashell.shell.commands.confirmations.outages import describe_outage
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
-from hashell.status.ring.services import node_lists_of
+from hashell.status.ring.membership_queries import node_lists_of
 
 
 def _options(session: Session, words: Arguments, command: str) -> Options:
@@ -100,7 +100,7 @@ def _run_init_stage(session: Session, options: Options) -> ExitCode:
         return sbd.add(session, options.disks, options.watchdog)
     if options.stage == "qdevice":
         hosts = all_hosts(session.environ())
-        return quorumdevice.add(session.tell, running, hosts, options.device, options.heuristics)
+        return quorum_device.add(session.tell, running, hosts, options.device, options.heuristics)
     if options.stage == "ssh":
         return execute_plan(stages.plan_init_ssh(options), session.tell)
     if options.stage == "cluster":
@@ -156,7 +156,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     code = cluster_join.join(session.tell, running, options, found)
     if options.install:  # root now has SSH access to all nodes
         packages.install_missing(session.tell, found.others, "hashell")
-    session.tell(*releases.version_skew_warnings(releases.query_releases([found.contact, this_host()])))
+    session.tell(*version_skew.version_skew_warnings(version_skew.query_releases([found.contact, this_host()])))
     if not found.voter:
         _warn_if_unfenceable(session)
     return code
@@ -182,7 +182,7 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     lifecycle.refuse_on_remote_node(session, "cluster remove")
     running = SessionCluster(session)
     if words.has("--qdevice") and not names:
-        return quorumdevice.remove(session.tell, running, all_hosts(session.environ()))
+        return quorum_device.remove(session.tell, running, all_hosts(session.environ()))
     if words.has("--qdevice") or not names:
         problem = "'--qdevice' cannot be combined with a node" if names else "no node named"
         raise HashellError(WrongArguments(command="cluster.remove", usage="remove [-y] [-F] NODE…", problem=problem))
@@ -234,5 +234,5 @@ def rename(session: Session, words: list[str]) -> None:
     """Change the cluster name in corosync.conf and in the cluster-name property."""
     hosts, own = all_hosts(session.environ()), corosync.own_host(session)
     corosync_conf.show_and_apply(
-        session, conffile.plan_name(session.tell, SessionCluster(session), hosts, own, words[0])
+        session, conf_updates.plan_name(session.tell, SessionCluster(session), hosts, own, words[0])
     )

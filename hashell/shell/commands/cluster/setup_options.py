@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.client.diagnostics import failed
 from hashell.deploy.options import TRANSPORTS, Options
 from hashell.model.diagnostics import HashellError
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.diagnostics import WrongArguments
 
 # The stages that can be run individually. By default, all necessary stages run.

@@ -11,22 +11,22 @@ from pathlib import Path
 from hashell.client.diagnostics import CommandFailed, failed
 from hashell.client.hosts import Host, all_hosts, last_line
 from hashell.deploy.machines import packages
-from hashell.deploy.migration import preflight, releases, saved_job
-from hashell.deploy.migration.facts import Facts
+from hashell.deploy.migration import preflight, saved_job, version_skew
+from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.install_wheel import InstallWheel
 from hashell.deploy.migration.restart import Restart
 from hashell.deploy.migration.run_command import RunCommand
 from hashell.deploy.migration.saved_job import RollingJob
-from hashell.deploy.migration.stacks import HASHELL
+from hashell.deploy.migration.stack_control import HASHELL
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.version import compare_feature_sets
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
-from hashell.model.rolling_markers import INSTALL, RUN
+from hashell.model.rolling_upgrade_markers import INSTALL, RUN
 from hashell.settings import NodeSettings
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.rolling_job import Job, check_job, check_names, member_hosts, run_job
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -81,7 +81,7 @@ def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode
     hosts = all_hosts(session.environ())  # including voters
     check_names(names, hosts)
     chosen = [host for host in hosts if not names or host.name in names]
-    found = releases.query_releases(chosen)
+    found = version_skew.query_releases(chosen)
     if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:
         raise failed(
             f"{newer[0].name} has hashell {newer[0].installed}, which is newer than {VERSION} on this host",
@@ -94,8 +94,8 @@ def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode
     for host in chosen:
         if host.name in former:
             packages.upgrade_packages(session.tell, host)
-    after = releases.query_releases(chosen) if former else found
-    session.tell(*releases.version_skew_warnings(after))
+    after = version_skew.query_releases(chosen) if former else found
+    session.tell(*version_skew.version_skew_warnings(after))
     away = [host.name for host in chosen if host.name not in [one.name for one in after]]
     if away:
         raise failed(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.grammar.edit.apply import Mode
 from hashell.grammar.edit.templates import free_id, make_template, primitives
-from hashell.grammar.lines import words_as_line
+from hashell.grammar.tokenizer import words_as_line
 from hashell.shell.session import Session
 
 

@@ -12,14 +12,14 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.api.deletions import refuse_empty_input
-from hashell.authoring.inputfiles import read_source
+from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import failed
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.apply import Mode, apply_statements
-from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.selection import select
-from hashell.grammar.tree import Statement
+from hashell.grammar.syntax_tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.shell.commands.configure.loading import xml_statements

@@ -11,13 +11,13 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.api.deletions import refuse_empty_input
-from hashell.authoring.inputfiles import read_source, read_source_bytes
+from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.apply import Mode, apply_statements
-from hashell.grammar.edit.legacy import convert_legacy
-from hashell.grammar.tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
+from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
+from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse

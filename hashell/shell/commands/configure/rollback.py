@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.client.login import describe_user
 from hashell.client.undo.change import Change, revert_changes
+from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.configure.working_copy import diff
 from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
 from hashell.shell.commit_preview import show_plan

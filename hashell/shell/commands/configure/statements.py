@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from hashell.grammar.diagnostics import UnusableMember
 from hashell.grammar.edit.apply import Mode
-from hashell.grammar.edit.legacy import convert_legacy
+from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.operations import add_monitor
-from hashell.grammar.lines import Word
+from hashell.grammar.tokenizer import Word
 from hashell.model.diagnostics import HashellError
 from hashell.shell.diagnostics import UnknownCommand, WrongArguments
 from hashell.shell.session import Session

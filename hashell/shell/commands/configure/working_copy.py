@@ -16,7 +16,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import is_true
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
 from hashell.shell.deletion_checks import find_running, refuse_deleting_running
@@ -92,7 +92,7 @@ def get_property(session: Session, words: Arguments) -> None:
 
 
 def validate_all(session: Session, words: list[str]) -> ExitCode:
-    from hashell.shell.localjobs import build_local_job
+    from hashell.shell.local_agent_calls import build_local_job
 
     element = session.workspace.config.get(words[0])
     if element.tag != "primitive":

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_transient
 from hashell.model.cib.node_kinds import has_remote_node_in_maintenance
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
 from hashell.shell.session import Session
 

@@ -19,15 +19,15 @@ from hashell.model.secrets import redact_configuration, redact_named_values
 from hashell.model.text.xml_format import decompress_cib, pretty
 from hashell.model.values.dates import format_local_time
 from hashell.settings import cache_dir
-from hashell.shell.commandline import version_text
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.history_logs import cluster_source, progress, warn_of_gaps
-from hashell.shell.reportoptions import COMPRESSION_BY_SUFFIX, ReportOptions, read_options
+from hashell.shell.global_options import version_text
+from hashell.shell.report_options import COMPRESSION_BY_SUFFIX, ReportOptions, read_options
 from hashell.shell.session import Session
 from hashell.status.history.cache import create_process_dir
 from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher
-from hashell.status.history.liverecords import hosts_with_records, named_hosts
-from hashell.status.history.logtext import Clock, clip_log
+from hashell.status.history.live_cluster_records import hosts_with_records, named_hosts
+from hashell.status.history.log_parser import Clock, clip_log
 
 # The commands to run on each host, by the name of their output file.
 _STATE = {
@@ -205,9 +205,9 @@ def _redact_input(data: bytes, options: ReportOptions) -> bytes:
 def _write_cluster_state(session: Session, top: Path, options: ReportOptions) -> None:
     """Write the report's description and, if the cluster is running, its status, configuration and health."""
     from hashell.grammar.configuration import Configuration
-    from hashell.status.crm_mon.facts import gather
     from hashell.status.crm_mon.report import status_report
-    from hashell.status.listing.display import Display
+    from hashell.status.crm_mon.report_input import gather
+    from hashell.status.listing.display_options import Display
 
     # `crm history` recognizes a report directory by this file.
     (top / "description.txt").write_text(

@@ -13,7 +13,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.status.history.records import PeInput, Records, read_input
-from hashell.status.history.transitionlog import TransitionLog, is_step, tags
+from hashell.status.history.transition_log import TransitionLog, is_step, tags
 
 _WORDS = ("scores", "nograph", "utilization", "actions")
 

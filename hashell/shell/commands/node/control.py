@@ -9,8 +9,8 @@ from contextlib import suppress
 
 from hashell.api.goals import Goal, State
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.nodeattributes import clear_transient, clear_transient_if_false
 from hashell.client.resource_history import check_nothing_left
+from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
 from hashell.grammar.cib import Cib, unknown_node_error
 from hashell.grammar.edit import nodes
 from hashell.grammar.edit.node_references import (
@@ -23,7 +23,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.scalars import boolean, is_true
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.maintenance_end import confirm_transient_attribute
 from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_standby, describe_outage
 from hashell.shell.commands.resource.control import apply_edit

@@ -10,8 +10,8 @@ from hashell.api.names import require_known
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import placement, roles, tracing, values
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.edit import nvpairs, placement, roles, tracing
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.node_kinds import ADDRESS
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, redact_pair_value
@@ -210,7 +210,7 @@ def constraints(session: Session, words: list[str]) -> None:
 
 
 def operations(session: Session, words: list[str]) -> None:
-    from hashell.status.history.operationtext import operation_lines
+    from hashell.status.history.operation_formatting import operation_lines
 
     cib = session.cib()
     require_known(cib, words)
@@ -221,7 +221,7 @@ def operations(session: Session, words: list[str]) -> None:
 def failcount(session: Session, words: list[str]) -> None:
     """Show, delete or set a resource's fail count on a node."""
     from hashell.model.values.durations import milliseconds
-    from hashell.status.history.operationtext import failcount_of, failcounts
+    from hashell.status.history.operation_formatting import failcount_of, failcounts
 
     name, verb, node = words[0], words[1], words[2]
     usage = "failcount RESOURCE show NODE | delete NODE [OPERATION [INTERVAL]] | set NODE VALUE [OPERATION [INTERVAL]]"
@@ -259,7 +259,7 @@ def failcount(session: Session, words: list[str]) -> None:
 def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: list[str]) -> None:
     """Clear all failures of a resource on a node, or only the counts selected by `[OPERATION [INTERVAL]]`."""
     from hashell.model.values.durations import milliseconds
-    from hashell.status.history.operationtext import failcounts
+    from hashell.status.history.operation_formatting import failcounts
 
     if words and (words[0].isdigit() or words[0] == "INFINITY"):
         words = words[1:]  # the VALUE of `set` is tolerated here
@@ -291,7 +291,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
     if verb == "set" and len(words) == 4:
 
         def work(cib: Cib) -> None:
-            values.set_parameter(cib, name, attribute, words[3], tag=tag)
+            nvpairs.set_parameter(cib, name, attribute, words[3], tag=tag)
 
         if tag == "utilization":  # a resource that fits on no node stops, which the user may not expect
             confirm_outage(session, work)
@@ -300,7 +300,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         cib = apply_edit(session, work)
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
-        pair = values.find_pair(cib.resource(name), tag, attribute)
+        pair = nvpairs.find_pair(cib.resource(name), tag, attribute)
         holder = pair.getparent() if pair is not None else None
         if pair is not None and holder is not None:
             obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
@@ -316,7 +316,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
             return
         session.output.print_value(pair.get("value", ""))
     elif verb == "delete" and len(words) == 3:
-        apply_edit(session, lambda c: values.delete_parameter(c, name, attribute, tag=tag))
+        apply_edit(session, lambda c: nvpairs.delete_parameter(c, name, attribute, tag=tag))
         session.out(f"Deleted '{name}' option: name={attribute}")
     else:
         raise HashellError(
@@ -329,7 +329,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
 
 
 def meta(session: Session, words: list[str]) -> None:
-    from hashell.grammar.edit.legacy import RENAMED_META, resolve_meta_name
+    from hashell.grammar.edit.legacy_syntax_conversion import RENAMED_META, resolve_meta_name
 
     resource, verb, typed, *value = words
     name = resolve_meta_name(Cib(session.connection.read_cib()), resource, typed) if typed in RENAMED_META else typed

@@ -15,11 +15,11 @@ from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import failed
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib, unknown_node_error
-from hashell.grammar.edit import placement, roles, values
-from hashell.grammar.tree import RESOURCES
+from hashell.grammar.edit import nvpairs, placement, roles
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.outages import confirm_outage
 from hashell.shell.commands.resource.control import active_nodes, apply_edit, expand_tags
 from hashell.shell.session import Session
@@ -187,7 +187,7 @@ def _target_roles(cib: Cib, name: str) -> dict[str, str]:
     """Return the explicit target-role of the resource (or its enclosing clone) and of its members, by id."""
     found = {}
     for element in roles.enclosing_clone(cib.resource(name)).iter(*RESOURCES):
-        pair = values.find_pair(element, "meta_attributes", "target-role")
+        pair = nvpairs.find_pair(element, "meta_attributes", "target-role")
         if pair is not None:
             found[element.get("id", "")] = pair.get("value", "")
     return found
@@ -197,6 +197,6 @@ def _restore(cib: Cib, before: dict[str, dict[str, str]]) -> None:
     for name, kept in before.items():
         for ident in _target_roles(cib, name):
             if ident not in kept:
-                values.delete_parameter(cib, ident, "target-role", tag="meta_attributes", keep=False)
+                nvpairs.delete_parameter(cib, ident, "target-role", tag="meta_attributes", keep=False)
         for ident, role in kept.items():
-            values.set_parameter(cib, ident, "target-role", role, tag="meta_attributes")
+            nvpairs.set_parameter(cib, ident, "target-role", role, tag="meta_attributes")

@@ -7,10 +7,10 @@ from collections.abc import Collection
 from lxml import etree
 
 from hashell.api.secrets import require_readable_value
+from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import failed
 from hashell.client.secrets.input import STDIN, read_value, validate_value
 from hashell.client.secrets.inventory import OK
-from hashell.client.source import LiveSource
 from hashell.deploy.events import warn
 from hashell.deploy.secrets.changes import ClusterSecrets, choose_shared_value
 from hashell.deploy.secrets.parameter import Parameter
@@ -19,9 +19,9 @@ from hashell.model.cib.secret_references import find_owner, required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import PLACEHOLDER
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.secrets.traces import Exposure, erase_traces
+from hashell.shell.secrets.plaintext_cleanup import Exposure, erase_traces
 from hashell.shell.session import Session
 
 _USAGE = (

@@ -12,16 +12,16 @@ from hashell.api.convergence import check_disruption_names
 from hashell.api.errors import with_exit_code
 from hashell.api.plans import authorize
 from hashell.authoring.desired.runtime_settings import DAEMON_PROPERTIES
-from hashell.authoring.inputfiles import read_source
+from hashell.authoring.input_files import read_source
 from hashell.authoring.object_diff import changed_lines
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.progress import DEFAULT_SECONDS
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.durations import milliseconds
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
-from hashell.status.jsontoxml import json_to_xml
+from hashell.status.json_xml_converter import json_to_xml
 
 _XML_NAMES = {"changes": "change", "steps": "step", "kept": "setting", "extra": "id", "diagnostics": "diagnostic"}
 

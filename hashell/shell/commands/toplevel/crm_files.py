@@ -5,13 +5,13 @@ from __future__ import annotations
 import difflib
 from pathlib import Path
 
-from hashell.authoring.inputfiles import read_source
+from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import UnreadableFile
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.shell.commandoptions import Arguments
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.configure.loading import summarize_counts
 from hashell.shell.session import Session
 

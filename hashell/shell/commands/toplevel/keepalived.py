@@ -6,7 +6,7 @@ import glob
 import re
 from pathlib import Path
 
-from hashell.authoring.inputfiles import URL_SCHEMES, read_source
+from hashell.authoring.input_files import URL_SCHEMES, read_source
 from hashell.authoring.keepalived.preprocessor import MAX_SIZE, Preprocessor
 from hashell.authoring.keepalived.reader import Item, read
 from hashell.authoring.keepalived.translate import Translation

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NoReturn
 
-from hashell.client.source import find_source
+from hashell.client.cluster_source import find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
@@ -14,7 +14,7 @@ from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.status.listing.display import Display
+    from hashell.status.listing.display_options import Display
 
 # The crm_mon option for each keyword of `status` (docs/reference/crm-language.md 8). The options work directly too.
 _OPTIONS: Mapping[str, str] = {
@@ -27,8 +27,8 @@ _FORMS = ("xml", "json", "html")
 
 def status(session: Session, words: list[str]) -> None:
     """Print the cluster status in crm_mon's format, followed by any problems."""
-    from hashell.status.crm_mon.facts import gather, last_known_facts
     from hashell.status.crm_mon.report import full_report
+    from hashell.status.crm_mon.report_input import gather, last_known_facts
 
     form, options = session.options.form, []
     for word in words:
@@ -43,14 +43,14 @@ def status(session: Session, words: list[str]) -> None:
     try:
         facts = session.connection.result_of(gather(session.cluster(), display, request))
     except HashellError as error:
-        from hashell.status.history.lastknown import last_known
+        from hashell.status.history.last_known_state import last_known
 
         known = last_known(find_source(session.environ()), error)
         if known is not None:
             session.out(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
         raise
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
-        from hashell.status.ring.peers import inspect_absent_nodes
+        from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
 
         membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
         facts.beside = replace(facts.beside, membership=membership)

@@ -1,16 +1,16 @@
 """Deriving the in-flight operations of a joining Pacemaker node from its previous state in the CIB. Pure.
 
-hashell nodes mark these operations themselves (`model/operation/unfinished.py`).
+hashell nodes mark these operations themselves (`model/operation/in_flight_operations.py`).
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import shallow_copy
 from hashell.model.operation.history import MIGRATIONS, was_active
-from hashell.model.operation.unfinished import AT_JOIN, IN_PROGRESS, TASKS, find_last_entry, has_ended
+from hashell.model.operation.in_flight_operations import AT_JOIN, IN_PROGRESS, TASKS, find_last_entry, has_ended
 from hashell.model.values.scalars import integer_of
 
 if TYPE_CHECKING:

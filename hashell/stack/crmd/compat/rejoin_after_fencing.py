@@ -12,8 +12,8 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import OURS
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 
 REJOIN_TIMER = "rejoin"

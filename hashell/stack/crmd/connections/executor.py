@@ -10,12 +10,12 @@ from lxml import etree
 
 from hashell.model.operation import Operation
 from hashell.model.text.xml_format import parse
-from hashell.ra.address.guard import ORDERED_AT
+from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, Worker
+from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, Worker
 from hashell.stack.effects import FetchMetadata
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdClient, LrmdError
 

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterable
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
-from hashell.stack.crmd.connections.worker import FAILURES
+from hashell.stack.crmd.connections.request_queue import FAILURES
+from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, TRACK_PREFIX, CmapType, Notify
-from hashell.stack.wire.corosync.layout import CodecError
 
 log = logging.getLogger(__name__)
 

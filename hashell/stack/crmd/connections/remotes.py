@@ -24,7 +24,7 @@ from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.executor import send_to_executor
 from hashell.stack.crmd.connections.ipc_proxy import RemoteRelay
-from hashell.stack.crmd.connections.worker import Worker
+from hashell.stack.crmd.connections.request_queue import Worker
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdError
 from hashell.stack.wire.lrmd.messages import command, read_result, registration
 from hashell.stack.wire.remote.credentials import read_credentials

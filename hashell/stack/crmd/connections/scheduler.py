@@ -9,7 +9,7 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.settings import NodeSettings
-from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, Worker
+from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, Worker
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import UNHURRIED, Envelope
 

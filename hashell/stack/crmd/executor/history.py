@@ -10,11 +10,11 @@ from dataclasses import dataclass, field, replace
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
-from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark_in_progress
+from hashell.model.operation.in_flight_operations import AT_JOIN, TASKS, mark_in_progress
 from hashell.model.query.agents import read_agent
 from hashell.ra.agent import AgentId
 

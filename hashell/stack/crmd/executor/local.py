@@ -11,18 +11,18 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
-from hashell.ra.address.guard import SILENCED
+from hashell.ra.address.fencing_lease_guard import SILENCED
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
-from hashell.stack.crmd.executor.join_results import JoinResults
 from hashell.stack.crmd.executor.operations import NOT_YET, NodeExecutor, Requester, parse_operation_request
+from hashell.stack.crmd.executor.results_during_join import JoinResults
 from hashell.stack.crmd.executor.start_guard import StartGuard
 
 # Transition key of operations that belong to no transition.

@@ -11,11 +11,11 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.agent_result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.cib.alerts import RESOURCE, AlertEvent
 from hashell.model.cib.document import CallOption
 from hashell.model.exit_codes import ExitCode
-from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, evidence
+from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, failure_records
 from hashell.model.operation.history import (
     NO_UUID,
     NOT_RECORDED,
@@ -39,8 +39,8 @@ from hashell.stack.crmd.effects import (
     UnregisterResource,
 )
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import TARGET_MARK
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import FetchMetadata, SendAlert
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
@@ -315,14 +315,16 @@ class NodeExecutor:
         self.ctx.log(
             level,
             f"result of {done.key} on {self.node}: rc={result.rc} status={result.status}{reason}",
-            evidence.describe_result(done, self.node),
+            failure_records.describe_result(done, self.node),
         )
         recordable = done.action not in NOT_RECORDED and result.status != ExecStatus.CANCELLED
         if resource is not None and recordable:
-            if evidence.causes_fencing(done):  # written first, because the result may end this node
-                kept = evidence.build_record(done, resource.failed, self.node, self.ctx.epoch)
+            if failure_records.causes_fencing(done):  # written first, because the result may end this node
+                kept = failure_records.build_record(done, resource.failed, self.node, self.ctx.epoch)
                 self.ctx.cib("cib_modify", "status", kept, CallOption.CAN_CREATE)
-                self.ctx.cib("cib_delete", evidence.SURPLUS_RECORDS, None, CallOption.XPATH | CallOption.MULTIPLE)
+                self.ctx.cib(
+                    "cib_delete", failure_records.SURPLUS_RECORDS, None, CallOption.XPATH | CallOption.MULTIPLE
+                )
             resource.remember(done)
             self._write(resource, done, "controld_update_resource_history")
         elif asker is not None:

@@ -19,11 +19,11 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.model.agent_codes import OcfCode
+from hashell.model.agent_result_codes import OcfCode
 from hashell.model.lease_policy import find_covered
-from hashell.model.lease_policy.agents import NAMESPACE, Trait, trait_of
+from hashell.model.lease_policy.agent_classification import NAMESPACE, Trait, trait_of
+from hashell.model.lease_policy.early_failover import find_failed_over
 from hashell.model.lease_policy.start_order import Sequences, in_start_order
-from hashell.model.lease_policy.takeover import find_failed_over
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import Agent
@@ -32,8 +32,8 @@ from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource
 from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.client import Joiner
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 
 TIMER = "lease_recovery"

@@ -17,7 +17,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
 from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Transition
 from hashell.stack.wire.pacemaker.envelope import payload
 

@@ -13,15 +13,15 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.cib.version import COUNTERS, counter
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.context import Context, can_join_dc
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 from hashell.stack.wire.pacemaker.envelope import payload
 

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 
 from lxml import etree
 
-from hashell.model.lease_policy.nodes import is_member
+from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 

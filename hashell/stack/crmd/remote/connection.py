@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Protocol
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.cib.node_kinds import address_in
 from hashell.model.operation import Operation
 from hashell.model.values.scalars import integer

@@ -36,7 +36,7 @@ from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DE
 from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
 from hashell.stack.crmd.remote.executor import RemoteExecutor
 from hashell.stack.effects import FetchMetadata
-from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 
 # Task of the DC's message about remote nodes that enter or leave maintenance mode.

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import record

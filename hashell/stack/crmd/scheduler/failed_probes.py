@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.agent_codes import OcfCode
+from hashell.model.agent_result_codes import OcfCode
 from hashell.model.operation.history import was_active
 from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.transition.graph import Action

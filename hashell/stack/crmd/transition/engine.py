@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
@@ -18,12 +18,12 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource, agent_of
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import TARGET_MARK, Peer
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.backoff import Backoff
+from hashell.stack.crmd.transition.delayed_actions import Interlocks
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes

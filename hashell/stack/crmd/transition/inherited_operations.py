@@ -1,7 +1,7 @@
 """Tracking of stops, migrations and role changes that were already running when their node joined the DC.
 
 `model.operation.find_unfinished_operations` detects them. The DC holds back the actions of that resource on that node,
-and those that depend on it (`dependents.py`). The operation's result triggers a new transition.
+and those that depend on it (`dependent_actions.py`). The operation's result triggers a new transition.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
+from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.model.operation.timeouts import Timeouts
-from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.transition.dependents import (
+from hashell.stack.crmd.transition.dependent_actions import (
     Place,
     build_input_without,
     find_missing_actions,

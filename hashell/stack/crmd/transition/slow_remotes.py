@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import Context

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.wire.corosync.layout import MAR_NAME, U32, U64, Message, at
+from hashell.stack.wire.corosync.binary_codec import MAR_NAME, U32, U64, Message, at
 
 
 class RingReenable(Message):

@@ -12,6 +12,7 @@ from hashell.stack.effects import Effect, Exit, LogLine
 from hashell.stack.membership.cmap import messages as m
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.totem.packets import RingId
+from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.corosync.cmap import (
     NO_VALUE,
     NUMBERS,
@@ -24,7 +25,6 @@ from hashell.stack.wire.corosync.cmap import (
     number,
     text,
 )
-from hashell.stack.wire.corosync.layout import CsError
 
 EXIT_VERSION = 18
 MIN_NAME, MAX_NAME = 3, 255

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Self
 
+from hashell.stack.wire.corosync.binary_codec import MAR_NAME, U8, Data, Message, at
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, encode_value
-from hashell.stack.wire.corosync.layout import MAR_NAME, U8, Data, Message, at
 
 REASON_SYNC = 0
 REASON_NEW_VERSION = 1

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.wire.corosync.layout import CPG_NAME, U32, U64, WIDE, Array, Data, Message, Record, Slots, at
+from hashell.stack.wire.corosync.binary_codec import CPG_NAME, U32, U64, WIDE, Array, Data, Message, Record, Slots, at
 
 
 class ProcChange(Message):

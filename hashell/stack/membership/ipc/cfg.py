@@ -6,11 +6,11 @@ import logging
 from typing import Any
 
 from hashell.stack.effects import Effect
-from hashell.stack.logfile import LogFile
+from hashell.stack.log_file import LogFile
 from hashell.stack.membership.effects import AskShutdown, Refused, ShutdownReply
 from hashell.stack.membership.ipc.service import Service
 from hashell.stack.wire.corosync import cfg
-from hashell.stack.wire.corosync.layout import CsError
+from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.ipc.server import Connection
 
 

@@ -6,14 +6,14 @@ from typing import Any
 
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.iterators import Iterators
 from hashell.stack.membership.ipc.service import Service
 from hashell.stack.membership.ipc.statistics import SERVICE_PREFIX, service_counters, statistics
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import cmap
+from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.corosync.cmap import CmapValue
-from hashell.stack.wire.corosync.layout import CsError
 from hashell.stack.wire.ipc.server import Connection
 
 

@@ -6,12 +6,12 @@ from typing import Any
 
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import CpgConfchg, CpgTotemConfchg, DeliverCpg, Refused, SyncState
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.iterators import Iterators
 from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import cpg
-from hashell.stack.wire.corosync.layout import CsError, Request
+from hashell.stack.wire.corosync.binary_codec import CsError, Request
 from hashell.stack.wire.ipc.server import Connection
 
 HOLD = 2

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from hashell.stack.membership.effects import Refused
-from hashell.stack.wire.corosync.layout import CsError, Response
+from hashell.stack.wire.corosync.binary_codec import CsError, Response
 
 
 class Iterators:

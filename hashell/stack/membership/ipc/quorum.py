@@ -7,12 +7,12 @@ from typing import Any
 
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import NodelistChanged, QuorumChanged, Refused
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers
-from hashell.stack.membership.ipc.lockspaces import LockspaceGate
+from hashell.stack.membership.ipc.client_authorization import Callers
+from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
 from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import quorum
-from hashell.stack.wire.corosync.layout import CsError, Message
+from hashell.stack.wire.corosync.binary_codec import CsError, Message
 from hashell.stack.wire.ipc.server import Connection
 
 

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from typing import Any
 
 from hashell.stack.effects import Effect
-from hashell.stack.faults import is_refused
+from hashell.stack.internal_errors import is_refused
 from hashell.stack.membership.effects import Refused
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers, PrivilegeLevel
-from hashell.stack.wire.access.table import find_access_entry
-from hashell.stack.wire.access.verdicts import Verdict, decide_access
-from hashell.stack.wire.corosync.layout import Codec, CodecError, CsError, Message, Request, plain_response
+from hashell.stack.membership.ipc.client_authorization import Callers, PrivilegeLevel
+from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.wire.access.permission_rules import Verdict, decide_access
+from hashell.stack.wire.access.permission_table import find_access_entry
+from hashell.stack.wire.corosync.binary_codec import Codec, CodecError, CsError, Message, Request, plain_response
 from hashell.stack.wire.ipc.connection_files import fallback_ipc_dir, offered_kind
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 

@@ -6,15 +6,15 @@ from typing import Any
 
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import ExpectedVotesChanged, Refused, VotesChanged, VotesNodelist
-from hashell.stack.membership.host import RingHost
-from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.membership.votequorum.core import VoteQuorum
 from hashell.stack.membership.votequorum.messages import Flag
 from hashell.stack.wire.corosync import quorum
 from hashell.stack.wire.corosync import votequorum as wire
-from hashell.stack.wire.corosync.layout import CsError, Message
+from hashell.stack.wire.corosync.binary_codec import CsError, Message
 from hashell.stack.wire.ipc.server import Connection
 
 

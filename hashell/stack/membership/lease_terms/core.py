@@ -25,7 +25,7 @@ from hashell.stack.membership.effects import (
     VotesNodelist,
 )
 from hashell.stack.membership.lease_terms.messages import GROUP, decode, encode
-from hashell.stack.membership.totem.variables import State, lte
+from hashell.stack.membership.totem.ring_state import State, lte
 from hashell.stack.wire.corosync.cmap import CmapType
 
 CLIENT = 1 << 40  # internal CPG client id, far above any connection's id

@@ -12,7 +12,7 @@ from typing import Protocol
 
 from hashell.stack.membership.sync.messages import Barrier, ServiceBuild
 from hashell.stack.membership.totem.packets import NO_RING, RingId
-from hashell.stack.wire.corosync.layout import Catalogue, CodecError
+from hashell.stack.wire.corosync.binary_codec import Catalogue, CodecError
 
 _MESSAGES = Catalogue[Barrier | ServiceBuild]("sync message", (Barrier, ServiceBuild))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.stack.membership.totem.packets import RingId
-from hashell.stack.wire.corosync.layout import I32, U32, U64, Message, Record, Slots, at
+from hashell.stack.wire.corosync.binary_codec import I32, U32, U64, Message, Record, Slots, at
 
 RING_ID = Record(RingId, U32, U64)
 

@@ -32,7 +32,7 @@ from hashell.stack.membership.totem.packets import (
     packet_type,
 )
 from hashell.stack.membership.totem.recovery import Recovery
-from hashell.stack.membership.totem.variables import (
+from hashell.stack.membership.totem.ring_state import (
     GATHER_REASONS,
     MASK,
     State,

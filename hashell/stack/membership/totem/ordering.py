@@ -23,7 +23,7 @@ from hashell.stack.membership.totem.packets import (
     PacketError,
     decode_mcast,
 )
-from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, RingState, State, lt, lte, merge_into
+from hashell.stack.membership.totem.ring_state import MASK, QUEUE_SLOTS, RingState, State, lt, lte, merge_into
 
 IDLE = 3  # rotations without a new message, after which no node can have sent in the last rotation
 # Rotations for which a missing message is requested before concluding that no node has it. With 10% packet loss, each

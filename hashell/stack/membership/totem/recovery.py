@@ -21,7 +21,7 @@ from hashell.stack.membership.totem.packets import (
     OrfToken,
     RingId,
 )
-from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, State, is_older_ring, lt, lte, minus, next_ring
+from hashell.stack.membership.totem.ring_state import MASK, QUEUE_SLOTS, State, is_older_ring, lt, lte, minus, next_ring
 
 
 class Recovery(Ordering):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hashell.stack.membership.totem.variables import State
+from hashell.stack.membership.totem.ring_state import State
 
 
 @dataclass(frozen=True, slots=True)

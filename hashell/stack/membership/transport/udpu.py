@@ -13,7 +13,7 @@ import socket
 from collections.abc import Callable, Mapping
 
 from hashell.stack.membership.totem.packets import MCAST
-from hashell.stack.membership.transport.report import LinkReport
+from hashell.stack.membership.transport.link_status import LinkReport
 from hashell.stack.membership.transport.sockets import (
     SendErrorLog,
     bind_udp_socket,

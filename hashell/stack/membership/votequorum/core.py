@@ -19,15 +19,15 @@ from hashell.stack.membership.effects import (
 )
 from hashell.stack.membership.totem.packets import NO_RING, RingId
 from hashell.stack.membership.votequorum import messages as m
-from hashell.stack.membership.votequorum.arithmetic import (
+from hashell.stack.membership.votequorum.messages import Flag, Param
+from hashell.stack.membership.votequorum.quorum_calculation import (
     MAX_PLAUSIBLE_VOTES,
     NodeState,
     VoteConfig,
     VoteNode,
     calculate_quorum,
 )
-from hashell.stack.membership.votequorum.messages import Flag, Param
-from hashell.stack.wire.corosync.layout import CsError, Message
+from hashell.stack.wire.corosync.binary_codec import CsError, Message
 
 _ATB_TYPES = {"lowest": 1, "highest": 2}
 _LMS = "votequorum.lms"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import IntFlag
 
-from hashell.stack.wire.corosync.layout import U8, U32, Message, at
+from hashell.stack.wire.corosync.binary_codec import U8, U32, Message, at
 from hashell.stack.wire.corosync.votequorum import QDEVICE_NAME
 
 

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.actions.collective import create_resource_actions
+from hashell.stack.pengine.actions.collective_resources import create_resource_actions
 from hashell.stack.pengine.actions.fencing import schedule_fencing_and_shutdowns
 from hashell.stack.pengine.actions.probes import schedule_probes
 from hashell.stack.pengine.actions.remote import order_remote_connections
 from hashell.stack.pengine.unpack.history.config_changes import clear_orphan_failcounts
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def create_actions(ws: WorkingSet) -> None:

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.actions.notify import notify_after_fencing
 from hashell.stack.pengine.create.actions import newest_action
 from hashell.stack.pengine.create.fencing import can_fence, fencing_op
+from hashell.stack.pengine.create.non_resource_actions import singleton
 from hashell.stack.pengine.create.orderings import new_ordering, relate
-from hashell.stack.pengine.create.singletons import singleton
-from hashell.stack.pengine.kinds import Act, Needs, Rel, Variant
+from hashell.stack.pengine.enums import Act, Needs, Rel, Variant
 from hashell.stack.pengine.messages import config_warning
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def schedule_fencing_and_shutdowns(ws: WorkingSet) -> None:

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.create.orderings import order_tasks
-from hashell.stack.pengine.kinds import Act, Rel
+from hashell.stack.pengine.enums import Act, Rel
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def can_migrate(rsc: Resource, current: Node | None) -> bool:

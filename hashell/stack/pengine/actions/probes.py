@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import OcfCode
+from hashell.model.agent_result_codes import OcfCode
 from hashell.stack.pengine.actions.remote import remote_state
 from hashell.stack.pengine.create.actions import newest_action, op_key, rsc_op
 from hashell.stack.pengine.create.fencing import fence_node, order_vs_unfencing
 from hashell.stack.pengine.create.orderings import new_ordering
-from hashell.stack.pengine.kinds import Act, ProbeMode, Rel, Role, Variant
+from hashell.stack.pengine.enums import Act, ProbeMode, Rel, Role, Variant
 from hashell.stack.pengine.queries import ASSIGNED, instance_number, is_known_on, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def schedule_probes(ws: WorkingSet) -> None:

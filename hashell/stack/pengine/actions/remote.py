@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.fencing import fence_node
 from hashell.stack.pengine.create.orderings import new_ordering
-from hashell.stack.pengine.kinds import Rel, Role
+from hashell.stack.pengine.enums import Rel, Role
 from hashell.stack.pengine.queries import current_node
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def remote_state(node: Node) -> str:

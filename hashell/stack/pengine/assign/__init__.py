@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.stack.pengine.assign.node_selection import assign_any
 from hashell.stack.pengine.assign.resource_order import sort_for_placement
 from hashell.stack.pengine.assign.score_listing import show_capacity
-from hashell.stack.pengine.assign.variants import assign_any
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def assign(ws: WorkingSet) -> None:

@@ -8,12 +8,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import INT_MAX
-from hashell.stack.pengine.kinds import Act, Role, Variant
+from hashell.stack.pengine.enums import Act, Role, Variant
 from hashell.stack.pengine.nodes import is_usable, utilization_value
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def assign_resource(

@@ -12,8 +12,8 @@ from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.assign.assignment import assign_resource
 from hashell.stack.pengine.assign.colocations import colocation_value
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
-from hashell.stack.pengine.kinds import INF, Role, Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.nodes import any_usable, copy_table, sort_entries
 from hashell.stack.pengine.queries import (
     ASSIGNED,
@@ -26,7 +26,7 @@ from hashell.stack.pengine.queries import (
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Colocation, Node, Resource, ScoredNode
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 AFFECTS_NOTHING = 0
 AFFECTS_LOCATION = 1

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Role
+from hashell.stack.pengine.enums import Role
 from hashell.stack.pengine.nodes import sort_entries
 from hashell.stack.pengine.queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def compatible_instance(

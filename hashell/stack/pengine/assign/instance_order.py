@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.preferences import NONNEGATIVE, Table, with_preferences
-from hashell.stack.pengine.mergesort import merge_sort
+from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.nodes import is_node_available
 from hashell.stack.pengine.queries import active_node, current_node, has_flag_recursive, instance_number
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def parent_entry(instance: Resource, node: Node) -> ScoredNode | None:

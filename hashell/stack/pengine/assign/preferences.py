@@ -11,13 +11,13 @@ from hashell.stack.pengine.assign.colocations import (
     colocations_as_primary,
     has_influence,
 )
-from hashell.stack.pengine.kinds import INF, Variant
+from hashell.stack.pengine.enums import INF, Variant
 from hashell.stack.pengine.nodes import any_usable, copy_table, is_node_available, to_single_precision
-from hashell.stack.pengine.unpack.criteria import add_location_scores
+from hashell.stack.pengine.unpack.initial_node_scores import add_location_scores
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Colocation, Resource, ScoredNode
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _THIS_WITH = 1  #: follow the source's primaries instead of its dependents
 NONNEGATIVE = 2  #: do not let positive scores become negative

@@ -12,16 +12,16 @@ from hashell.stack.pengine.assign.colocations import colocations_as_dependent, c
 from hashell.stack.pengine.assign.instance_order import instance_comparison
 from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, with_preferences
 from hashell.stack.pengine.assign.score_listing import show_promotion
-from hashell.stack.pengine.kinds import INF, QuorumPolicy, Role
-from hashell.stack.pengine.ledger import Kind
-from hashell.stack.pengine.mergesort import merge_sort
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, QuorumPolicy, Role
+from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.nodes import is_node_available
 from hashell.stack.pengine.queries import ASSIGNED, location_nodes, node_attribute, role_of, single_location
-from hashell.stack.pengine.unpack.locations import ban
+from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:

@@ -8,14 +8,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.preferences import Table, preferences
-from hashell.stack.pengine.kinds import INF
-from hashell.stack.pengine.mergesort import merge_sort
+from hashell.stack.pengine.enums import INF
+from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.nodes import sort_entries
 from hashell.stack.pengine.queries import current_node
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def sort_for_placement(ws: WorkingSet) -> None:

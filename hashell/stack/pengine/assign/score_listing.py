@@ -9,7 +9,7 @@ from hashell.stack.pengine.nodes import name_key
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def show_scores(ws: WorkingSet, tag: str, rsc: Resource) -> None:

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.colocation_scores import AFFECTS_LOCATION, colocation_affects
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Variant
 from hashell.stack.pengine.glib_hash_order import iteration_order
-from hashell.stack.pengine.kinds import INF, Variant
-from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.nodes import compare_capacity, is_usable, utilization_value
-from hashell.stack.pengine.unpack.locations import ban
+from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def limit_by_utilization(ws: WorkingSet, rsc: Resource) -> Node | None:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.fencing import can_fence, fence_node
-from hashell.stack.pengine.create.singletons import add_action
-from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy, Role
+from hashell.stack.pengine.create.non_resource_actions import add_action
+from hashell.stack.pengine.enums import Act, Needs, QuorumPolicy, Role
 from hashell.stack.pengine.operations.op_config import configure_action, op_attributes
 from hashell.stack.pengine.queries import is_active
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def op_key(rsc: Resource, task: str, interval_ms: int = 0) -> str:

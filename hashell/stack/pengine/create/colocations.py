@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.orderings import order_tasks
-from hashell.stack.pengine.kinds import INF, Rel, Role, Variant
+from hashell.stack.pengine.enums import INF, Rel, Role, Variant
 from hashell.stack.pengine.state import Colocation, Resource
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def _precedes(new: Resource, old: Resource) -> bool:

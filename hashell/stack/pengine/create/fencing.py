@@ -7,17 +7,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.stack.pengine.create.non_resource_actions import singleton
 from hashell.stack.pengine.create.orderings import relate
-from hashell.stack.pengine.create.singletons import singleton
+from hashell.stack.pengine.enums import Act, DigestResult, NodeVariant, QuorumPolicy
 from hashell.stack.pengine.glib_hash_order import iteration_order
-from hashell.stack.pengine.kinds import Act, DigestResult, NodeVariant, QuorumPolicy
 from hashell.stack.pengine.messages import config_warning
 from hashell.stack.pengine.operations.digests import fencing_digest
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.operations.digests import DigestData
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) -> bool:

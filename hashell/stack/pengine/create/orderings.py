@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Rel
+from hashell.stack.pengine.enums import Rel
 from hashell.stack.pengine.state import Action, Ordering, Relation, Resource
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 # A resource and a non-recurring task. The action does not have to exist yet.
 Operation = tuple[Resource, str]

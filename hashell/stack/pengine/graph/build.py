@@ -11,18 +11,18 @@ from lxml import etree
 
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.actions.notify import create_notifications
-from hashell.stack.pengine.create.singletons import pseudo_singleton
+from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
+from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.graph.xml import action_element
-from hashell.stack.pengine.kinds import Act, Variant
 from hashell.stack.pengine.operations.digests import bundle_address, needs_address
 from hashell.stack.pengine.order.flags import action_flags
-from hashell.stack.pengine.order.inputs import belongs_in_graph, deduplicate_inputs, should_list_input
+from hashell.stack.pengine.order.graph_inputs import belongs_in_graph, deduplicate_inputs, should_list_input
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Action, Replica, Resource
-    from hashell.stack.pengine.workingset import Step, WorkingSet
+    from hashell.stack.pengine.working_set import Step, WorkingSet
 
 
 def collect_steps(ws: WorkingSet) -> None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Act, Rel
-from hashell.stack.pengine.order.inputs import deduplicate_inputs
+from hashell.stack.pengine.enums import Act, Rel
+from hashell.stack.pengine.order.graph_inputs import deduplicate_inputs
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Relation
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def build_dot(ws: WorkingSet, all_actions: bool = False) -> str:

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.model.cib.version import FEATURE_SET
 from hashell.stack.pengine.actions.remote import router_of
-from hashell.stack.pengine.kinds import Act, Variant
+from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.operations.digests import bundle_address
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.queries import current_node
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 _ASSIGNED_HOST_TASKS = frozenset({"start", "started", "running", "promote", "promoted", "monitor"})

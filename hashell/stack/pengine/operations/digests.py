@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.operation.digest import operation_digest, parameters_digest, select_digest_parameters
 from hashell.model.values.rules import compare_versions
-from hashell.stack.pengine.kinds import DigestResult
+from hashell.stack.pengine.enums import DigestResult
 from hashell.stack.pengine.operations.op_config import find_op, op_attributes, op_meta
 from hashell.stack.pengine.operations.parameters import parameters
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _DEFAULT_SECRETS = " passwd password user "
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def blocks_of(ws: WorkingSet, element: _Element, tag: str) -> list[Block]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.actions import newest_action
-from hashell.stack.pengine.kinds import Act, Variant
+from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.queries import instances_of
 
 if TYPE_CHECKING:

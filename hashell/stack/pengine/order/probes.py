@@ -9,11 +9,11 @@ from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
 from hashell.stack.pengine.create.actions import find_actions
 from hashell.stack.pengine.create.orderings import relate
-from hashell.stack.pengine.kinds import Act, Rel, Variant
+from hashell.stack.pengine.enums import Act, Rel, Variant
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Ordering, Relation, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _UNDO = {"start": "stop", "promote": "demote"}
 

@@ -14,15 +14,15 @@ from hashell.stack.pengine.assign.colocations import colocations_as_primary
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
 from hashell.stack.pengine.create.actions import newest_action, set_reason
 from hashell.stack.pengine.create.orderings import relate
-from hashell.stack.pengine.kinds import INF, Act, Rel, Role, Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
 from hashell.stack.pengine.order.flags import COMPLETED, action_flags, base_task, flags_for_ordering
 from hashell.stack.pengine.order.relation import FIRST, THEN, apply_effect
 from hashell.stack.pengine.queries import ASSIGNED, instances_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Relation, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _COLLECTIVE = (Variant.CLONE, Variant.BUNDLE)
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.kinds import Act, Rel, Role
+from hashell.stack.pengine.enums import Act, Rel, Role
 from hashell.stack.pengine.queries import role_of
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.ledger import Ledger
+    from hashell.stack.pengine.decision_log import Ledger
     from hashell.stack.pengine.state import Action
 
 FIRST = 1  #: result bit: the first action changed

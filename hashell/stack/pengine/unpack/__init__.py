@@ -11,26 +11,26 @@ from hashell.model.cib.feature_set import NEWEST, RENAMED, is_feature_set_at_lea
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.rules import compare_versions
 from hashell.model.values.scalars import is_true, scan_integer
-from hashell.stack.pengine.kinds import QuorumPolicy
+from hashell.stack.pengine.enums import QuorumPolicy
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
-from hashell.stack.pengine.unpack.criteria import apply_criteria
+from hashell.stack.pengine.unpack.fencing_topology import check_fencing_levels
 from hashell.stack.pengine.unpack.health import apply_health
 from hashell.stack.pengine.unpack.history.config_changes import check_definitions
+from hashell.stack.pengine.unpack.initial_node_scores import apply_criteria
 from hashell.stack.pengine.unpack.nodes import unpack_nodes
 from hashell.stack.pengine.unpack.options import unpack_options
-from hashell.stack.pengine.unpack.resources.connections import create_implicit_nodes
-from hashell.stack.pengine.unpack.resources.counts import count_resources
+from hashell.stack.pengine.unpack.resources.instance_counts import count_resources
+from hashell.stack.pengine.unpack.resources.remote_connections import create_implicit_nodes
 from hashell.stack.pengine.unpack.resources.resource import unpack_resources, unpack_tags
 from hashell.stack.pengine.unpack.sections import find_unique_element
 from hashell.stack.pengine.unpack.status import unpack_status
-from hashell.stack.pengine.unpack.topology import check_fencing_levels
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 __all__ = [
     "add_internal_constraints",

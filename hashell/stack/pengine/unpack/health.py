@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from hashell.model.options.cluster import option_value
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import add_scores, parse_score, score
-from hashell.stack.pengine.kinds import ProbeMode, Role
+from hashell.stack.pengine.enums import ProbeMode, Role
 from hashell.stack.pengine.state import Location, Node, ScoredNode
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def health_score(ws: WorkingSet, node: Node, base: int = 0) -> int:

@@ -9,7 +9,7 @@ from hashell.model.options.cluster import option_value
 from hashell.model.values.nvpairs import expand
 from hashell.model.values.rules import Context
 from hashell.model.values.scores import score
-from hashell.stack.pengine.kinds import NodeVariant
+from hashell.stack.pengine.enums import NodeVariant
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.nodes import name_key
 from hashell.stack.pengine.state import Node
@@ -18,7 +18,7 @@ from hashell.stack.pengine.unpack.sections import iter_children_with_id
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def create_node(

@@ -10,13 +10,13 @@ from hashell.model.values.nvpairs import expand
 from hashell.model.values.rules import Context
 from hashell.model.values.scalars import boolean, integer, is_true
 from hashell.model.values.scores import INFINITY, score
-from hashell.stack.pengine.kinds import QuorumPolicy
+from hashell.stack.pengine.enums import QuorumPolicy
 from hashell.stack.pengine.messages import config_error
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def unpack_options(ws: WorkingSet, crm_config: _Element | None) -> None:

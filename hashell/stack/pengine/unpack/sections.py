@@ -10,7 +10,7 @@ from hashell.stack.pengine.messages import config_error
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def find_unique_element(root: _Element, tag: str) -> _Element | None:

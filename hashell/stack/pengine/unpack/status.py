@@ -11,7 +11,7 @@ from hashell.model.values.durations import ms_to_s
 from hashell.model.values.scalars import boolean, integer, is_true, scan_integer
 from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.create.fencing import fence_node
-from hashell.stack.pengine.kinds import INF, NodeVariant, QuorumPolicy, Role
+from hashell.stack.pengine.enums import INF, NodeVariant, QuorumPolicy, Role
 from hashell.stack.pengine.messages import config_warning
 from hashell.stack.pengine.queries import current_node
 from hashell.stack.pengine.state import Node, Ticket
@@ -21,7 +21,7 @@ from hashell.stack.pengine.unpack.nodes import add_attributes
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def unpack_status(ws: WorkingSet, status: _Element) -> None:

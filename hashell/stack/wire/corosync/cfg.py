@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from ipaddress import ip_address
 from typing import NamedTuple, Self
 
-from hashell.stack.wire.corosync.layout import (
+from hashell.stack.wire.corosync.binary_codec import (
     CS_NAME,
     U8,
     U32,

@@ -10,7 +10,15 @@ from typing import Any, TypeVar
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
-from hashell.stack.wire.corosync.layout import Codec, CodecError, CsError, Event, Request, Response, response_error
+from hashell.stack.wire.corosync.binary_codec import (
+    Codec,
+    CodecError,
+    CsError,
+    Event,
+    Request,
+    Response,
+    response_error,
+)
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.stack.wire.ipc.services import trusted_servers
 

@@ -6,7 +6,7 @@ import struct
 from enum import IntEnum
 from typing import NamedTuple
 
-from hashell.stack.wire.corosync.layout import (
+from hashell.stack.wire.corosync.binary_codec import (
     I32,
     MAR_NAME,
     U8,

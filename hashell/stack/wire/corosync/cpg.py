@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import NamedTuple, Self
 
-from hashell.stack.wire.corosync.layout import (
+from hashell.stack.wire.corosync.binary_codec import (
     CPG_NAME,
     I32,
     U32,

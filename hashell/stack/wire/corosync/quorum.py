@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.wire.corosync.layout import I32, U32, U64, Array, Codec, Event, Request, Response, at
+from hashell.stack.wire.corosync.binary_codec import I32, U32, U64, Array, Codec, Event, Request, Response, at
 
 TRACK_CURRENT, TRACK_CHANGES, TRACK_CHANGES_ONLY = 1, 2, 4
 TYPE_FREE, TYPE_SET = 0, 1

@@ -5,7 +5,19 @@ TrackStart uses the TRACK_* flags of the quorum service.
 
 from __future__ import annotations
 
-from hashell.stack.wire.corosync.layout import I32, U32, U64, Array, Codec, Event, Record, Request, Response, Text, at
+from hashell.stack.wire.corosync.binary_codec import (
+    I32,
+    U32,
+    U64,
+    Array,
+    Codec,
+    Event,
+    Record,
+    Request,
+    Response,
+    Text,
+    at,
+)
 
 INFO_TWONODE, INFO_QUORATE, INFO_WAIT_FOR_ALL, INFO_LAST_MAN_STANDING = 1, 2, 4, 8
 INFO_AUTO_TIE_BREAKER, INFO_ALLOW_DOWNSCALE, INFO_QDEVICE_REGISTERED = 16, 32, 64

@@ -15,11 +15,11 @@ from collections.abc import Callable, Sequence
 
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
+from hashell.stack.wire.ipc.client_ring_buffer import Ring
 from hashell.stack.wire.ipc.datagrams import CREDENTIALS_SPACE, largest_datagram, sender_of, widen_buffers
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
 from hashell.stack.wire.ipc.services import ServedByStranger
-from hashell.stack.wire.ipc.shmring import Ring
-from hashell.stack.wire.ipc.wakebytes import WakeBytes
+from hashell.stack.wire.ipc.wakeup_notifier import WakeBytes
 
 _RETRY_SECONDS = 0.01
 _CLOSE_SECONDS = 1.0

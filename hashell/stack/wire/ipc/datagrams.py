@@ -10,7 +10,7 @@ import socket
 from collections.abc import Callable
 
 from hashell.stack.wire.ipc import frame as qbframe
-from hashell.stack.wire.ipc.sendqueue import SendQueue
+from hashell.stack.wire.ipc.send_queue import SendQueue
 
 _SO_SNDBUFFORCE = 32
 _SO_RCVBUFFORCE = 33

@@ -15,15 +15,15 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from hashell.stack.faults import internal_error
+from hashell.stack.internal_errors import internal_error
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.connection_files import grant_file_access, make_connection_dir, shared_ipc_dir
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
 from hashell.stack.wire.ipc.listener import Listener, send_handshake
 from hashell.stack.wire.ipc.quotas import UserQuotas
-from hashell.stack.wire.ipc.sendqueue import DeferredMessage
+from hashell.stack.wire.ipc.send_queue import DeferredMessage
+from hashell.stack.wire.ipc.server_ring_buffer import usable as rings_usable
 from hashell.stack.wire.ipc.server_transports import ShmServerTransport, SocketServerTransport
-from hashell.stack.wire.ipc.shmserver import usable as rings_usable
 
 _BURST = 50
 _FULL = (errno.ENOSPC, errno.EDQUOT)

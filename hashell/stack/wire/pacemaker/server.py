@@ -25,13 +25,13 @@ from hashell.model.text.untrusted_xml import (
     parse_untrusted,
 )
 from hashell.settings import NodeSettings
-from hashell.stack.faults import SENDER, internal_error, is_refused, is_user_refused
-from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.internal_errors import SENDER, internal_error, is_refused, is_user_refused
+from hashell.stack.wire.access.permission_rules import Verdict
+from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.ipc.connection_files import fallback_ipc_dir, offered_kind
 from hashell.stack.wire.ipc.frame import Credentials
 from hashell.stack.wire.ipc.quotas import Account, UserQuotas
-from hashell.stack.wire.ipc.sendqueue import DeferredMessage
+from hashell.stack.wire.ipc.send_queue import DeferredMessage
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.frame import Format, text_of

@@ -17,10 +17,10 @@ from hashell.model.cib.limits import MESSAGE_LEVELS, is_too_deep
 from hashell.model.text.untrusted_xml import PRIVILEGED_XML_LIMITS, UntrustedXmlError, parse_untrusted
 from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
-from hashell.stack.faults import internal_error, is_refused
+from hashell.stack.internal_errors import internal_error, is_refused
 from hashell.stack.wire.corosync import cpg, quorum
+from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient, QuorumClient
-from hashell.stack.wire.corosync.layout import CodecError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.peers import frame as cpgframe
 from hashell.stack.wire.peers.cache import Peer, PeerCache

@@ -10,7 +10,7 @@ from enum import IntFlag
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer_of

@@ -7,9 +7,9 @@ from enum import IntEnum
 
 from lxml import etree
 
-from hashell.model.agent_codes import ExecStatus
+from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
+from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"
 _LEFT = " left while it was in charge of it"

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from lxml import etree
 from rich.cells import cell_len
 
-from hashell.authoring.graph.boxes import Box, boxes_of
-from hashell.authoring.graph.layers import Component, Edge, End, build_edges, find_components
+from hashell.authoring.graph.layered_layout import Component, Edge, End, build_edges, find_components
+from hashell.authoring.graph.resource_vertices import Box, boxes_of
 from hashell.grammar.sentences.dependencies import Link, links_in
 from hashell.lightclass import dataclass, field
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib.version import FEATURE_SET
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.crmd.failover import planner
-from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide

@@ -6,13 +6,13 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.lease_policy import SchedulerInputPreparer
-from hashell.model.lease_policy.chains import find_reachable
-from hashell.model.operation.unfinished import find_unfinished_operations
+from hashell.model.lease_policy.dependency_chains import find_reachable
+from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.transition.delayed_actions import Interlocks
 from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.interlocks import Interlocks
 from tests.simulation.policy import decide
-from tests.stack.crmd.transition.test_dependents import (
+from tests.stack.crmd.transition.test_dependent_actions import (
     BESIDE,
     ONE,
     PROMOTABLE,

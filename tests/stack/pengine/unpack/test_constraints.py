@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from smallcib import DUMMY, history, meta, node_state, nvpair, operation, resource, unpacked
 
-from hashell.stack.pengine.kinds import INF, ProbeMode, Rel, Role
+from hashell.stack.pengine.enums import INF, ProbeMode, Rel, Role
 from hashell.stack.pengine.unpack import apply_criteria, unpack_constraints
-from hashell.stack.pengine.workingset import WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 
 ABC = "".join(f'<primitive id="{id}" {DUMMY}/>' for id in "abc")
 TAG = '<tags><tag id="t"><obj_ref id="a"/><obj_ref id="b"/></tag></tags>'

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from smallcib import DUMMY, meta, resource, unpacked
 
-from hashell.stack.pengine.kinds import INF, OnFail, ProbeMode, Role
+from hashell.stack.pengine.enums import INF, OnFail, ProbeMode, Role
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail
 from hashell.stack.pengine.operations.parameters import parameters
 

@@ -7,8 +7,8 @@ from lxml import etree
 from smallcib import DUMMY, NOW, history, meta, node_state, nvpair, operation, resource, unpacked
 
 from hashell.model.values.ids import base_name
-from hashell.stack.pengine.kinds import INF, Role
-from hashell.stack.pengine.mergesort import merge_sort
+from hashell.stack.pengine.enums import INF, Role
+from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 

@@ -19,7 +19,7 @@ from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.runtime import allow_many_files
 from hashell.stack.wire.ipc import frame as qbframe
-from hashell.stack.wire.ipc import sendqueue
+from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.stack.wire.ipc.quotas import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
@@ -61,8 +61,8 @@ async def news() -> AsyncIterator[News]:
 @pytest.mark.parametrize("text", ["few", "x" * 60000], ids=["messages", "bytes"])
 async def test_a_client_that_stops_reading_is_given_up_and_nobody_else_waits(news, text, monkeypatch, caplog) -> None:
     caplog.set_level(logging.INFO)
-    monkeypatch.setattr(sendqueue, "_STALLED_SECONDS", 0.0 if text == "few" else 1000.0)
-    monkeypatch.setattr(sendqueue, "_BYTES_LIMIT", 4 * 1024 * 1024)
+    monkeypatch.setattr(send_queue, "_STALLED_SECONDS", 0.0 if text == "few" else 1000.0)
+    monkeypatch.setattr(send_queue, "_BYTES_LIMIT", 4 * 1024 * 1024)
     heard: list[etree._Element] = []
     good = PacemakerClient(news.settings, "cib_rw", on_event=heard.append)
     await good.connect()

@@ -15,7 +15,7 @@ from lxml import etree
 
 from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.quotas import UserQuotas

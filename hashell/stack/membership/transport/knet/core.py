@@ -41,7 +41,7 @@ from hashell.stack.membership.transport.knet.frames import (
 )
 from hashell.stack.membership.transport.knet.link import TRIES, Link, time_bytes
 from hashell.stack.membership.transport.knet.mtu import HEADERS
-from hashell.stack.membership.transport.knet.window import Window
+from hashell.stack.membership.transport.knet.receive_window import Window
 
 TICK = 0.2  # maximum seconds between link checks
 RESYNC = 8191

@@ -9,7 +9,7 @@ from itertools import groupby
 
 from hashell.stack.membership.transport.knet.config import LinkConfig
 from hashell.stack.membership.transport.knet.mtu import PathMtu
-from hashell.stack.membership.transport.report import LinkCounters
+from hashell.stack.membership.transport.link_status import LinkCounters
 
 _TIME = struct.Struct("<qq")
 _BACKOFF = 10

@@ -15,7 +15,7 @@ from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfi
 from hashell.stack.membership.transport.knet.core import KnetCore, crypto_of
 from hashell.stack.membership.transport.knet.frames import KnetError
 from hashell.stack.membership.transport.knet.link import Link
-from hashell.stack.membership.transport.report import LinkReport
+from hashell.stack.membership.transport.link_status import LinkReport
 from hashell.stack.membership.transport.sockets import (
     SendErrorLog,
     bind_udp_socket,

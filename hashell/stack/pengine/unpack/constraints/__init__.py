@@ -12,7 +12,7 @@ from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _KINDS = {
     "rsc_order": unpack_ordering,

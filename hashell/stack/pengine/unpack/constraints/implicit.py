@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.colocations import new_colocation
 from hashell.stack.pengine.create.fencing import fencing_op
+from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
 from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
-from hashell.stack.pengine.create.singletons import pseudo_singleton
-from hashell.stack.pengine.kinds import INF, Act, Rel, Role, Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
 from hashell.stack.pengine.nodes import sorted_by_name
 from hashell.stack.pengine.queries import instance_number
-from hashell.stack.pengine.unpack.locations import ban
+from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _STARTED_BY = Rel.UNRUNNABLE_FIRST_BLOCKS | Rel.FIRST_IMPLIES_THEN | Rel.FIRST_IMPLIES_THEN_GRAPHED
 _AFTER = Rel.FIRST_IMPLIES_THEN | Rel.UNRUNNABLE_FIRST_BLOCKS

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.model.values import patterns
 from hashell.model.values.rules import Context, evaluate, substitute
 from hashell.model.values.scores import parse_score, score
-from hashell.stack.pengine.kinds import ProbeMode, Role
+from hashell.stack.pengine.enums import ProbeMode, Role
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.queries import node_attribute
@@ -26,7 +26,7 @@ from hashell.stack.pengine.unpack.resources.lookup import dereference
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _SIDES = (Side("rsc", "role", "role"),)
 _PROBE_MODES = {"always": ProbeMode.ALWAYS, "never": ProbeMode.NEVER, "exclusive": ProbeMode.EXCLUSIVE}

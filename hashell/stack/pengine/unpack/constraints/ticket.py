@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.create.fencing import fence_node
-from hashell.stack.pengine.kinds import INF, Role, TicketLoss
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Role, TicketLoss
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.state import Resource, Ticket, TicketConstraint
 from hashell.stack.pengine.unpack.constraints.references import (
@@ -20,12 +20,12 @@ from hashell.stack.pengine.unpack.constraints.references import (
     report_unknown_resource,
     resource_sets,
 )
-from hashell.stack.pengine.unpack.locations import resource_location
+from hashell.stack.pengine.unpack.location_scores import resource_location
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _SIDES = (Side("rsc", "rsc-role", "role"),)
 

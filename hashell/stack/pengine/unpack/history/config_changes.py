@@ -12,8 +12,8 @@ from hashell.model.values.durations import readable_interval
 from hashell.stack.pengine.create.actions import clear_failcount_op, new_action, new_cancel, op_key, rsc_op, set_reason
 from hashell.stack.pengine.create.fencing import trigger_unfencing
 from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
-from hashell.stack.pengine.kinds import Act, DigestResult, Rel, Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import Act, DigestResult, Rel, Variant
 from hashell.stack.pengine.nodes import is_node_available
 from hashell.stack.pengine.operations.digests import DigestData, needs_address, operation_digests
 from hashell.stack.pengine.operations.op_config import find_op
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _AS_START = ("migrate_from", "promote")
 _RESTART_REASON = "resource definition change"

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.agent_codes import ExecStatus, OcfCode
-from hashell.stack.pengine.kinds import Role
-from hashell.stack.pengine.unpack.history.activity import add_running
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
+from hashell.stack.pengine.enums import Role
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
+from hashell.stack.pengine.unpack.history.resource_state import add_running
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _MOVING = ("start", "stop", "migrate_to", "migrate_from")
 

@@ -13,14 +13,14 @@ from hashell.model.values.durations import ms_to_s
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.create.actions import rsc_op
-from hashell.stack.pengine.kinds import INF, Role, Variant
-from hashell.stack.pengine.ledger import Kind
+from hashell.stack.pengine.decision_log import Kind
+from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.messages import config_error, config_note
 from hashell.stack.pengine.queries import ACTIVE, PENDING, location_nodes
-from hashell.stack.pengine.unpack.history.activity import process_state
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range, sorted_entries
+from hashell.stack.pengine.unpack.history.resource_state import process_state
 from hashell.stack.pengine.unpack.history.results import History, unpack_entry
-from hashell.stack.pengine.unpack.locations import resource_location
+from hashell.stack.pengine.unpack.location_scores import resource_location
 from hashell.stack.pengine.unpack.nodes import create_node
 from hashell.stack.pengine.unpack.resources.clones import create_instance
 from hashell.stack.pengine.unpack.resources.lookup import find_resource, register, set_history_id
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def unpack_node_history(ws: WorkingSet, node: Node, state: _Element) -> None:

@@ -11,19 +11,24 @@ from typing import TYPE_CHECKING, NamedTuple
 from lxml import etree
 
 from hashell.model.values.scalars import boolean, min_integer
-from hashell.stack.pengine.kinds import INF, ProbeMode
+from hashell.stack.pengine.enums import INF, ProbeMode
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.state import BundleData, Replica, Resource, ScoredNode
 from hashell.stack.pengine.unpack.nodes import create_node
 from hashell.stack.pengine.unpack.resources.clones import bounded_instances
-from hashell.stack.pengine.unpack.resources.connections import DEFAULT_PORT, add_operation, add_pairs, connection_xml
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
+from hashell.stack.pengine.unpack.resources.remote_connections import (
+    DEFAULT_PORT,
+    add_operation,
+    add_pairs,
+    connection_xml,
+)
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.unpack.resources.groups import Unpack
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 _BUNDLE_NODE_SCORE = 500
 _REPLICAS = 100  # replica limit; each replica adds a container, an IP address, a connection and a node

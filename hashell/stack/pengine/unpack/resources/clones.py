@@ -11,7 +11,7 @@ from hashell.stack.pengine.state import CloneData, Resource
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.unpack.resources.groups import Unpack
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def _count(rsc: Resource, names: tuple[str, ...], default: int) -> int:

@@ -11,7 +11,7 @@ from hashell.stack.pengine.state import GroupData, Resource
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
     Unpack = Callable[[WorkingSet, _Element, Resource | None], Resource | None]
 

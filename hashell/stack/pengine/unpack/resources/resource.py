@@ -12,20 +12,20 @@ from hashell.model.values.nvpairs import apply_blocks
 from hashell.model.values.rules import Context
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, parse_score, score
-from hashell.stack.pengine.kinds import MultiplyActive, QuorumPolicy, Role, Variant, parse_role
+from hashell.stack.pengine.enums import MultiplyActive, QuorumPolicy, Role, Variant, parse_role
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.parameters import agent_of, blocks_of, parameters
 from hashell.stack.pengine.state import Resource
-from hashell.stack.pengine.unpack.locations import resource_location
+from hashell.stack.pengine.unpack.location_scores import resource_location
 from hashell.stack.pengine.unpack.nodes import apply_startup_fencing
 from hashell.stack.pengine.unpack.resources.bundles import unpack_bundle
 from hashell.stack.pengine.unpack.resources.clones import force_anonymous, unpack_clone
-from hashell.stack.pengine.unpack.resources.connections import is_remote_primitive
 from hashell.stack.pengine.unpack.resources.groups import unpack_group
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource, register
+from hashell.stack.pengine.unpack.resources.remote_connections import is_remote_primitive
 from hashell.stack.pengine.unpack.resources.templates import expand_template
 from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
-from hashell.stack.pengine.workingset import IdRef, WorkingSet
+from hashell.stack.pengine.working_set import IdRef, WorkingSet
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -12,7 +12,7 @@ from hashell.stack.pengine.unpack.sections import find_unique_element
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.stack.pengine.working_set import WorkingSet
 
 
 def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:

@@ -1,0 +1,104 @@
+"""CIB requests for the tools: to the CIB manager, or to the file that CIB_file or CIB_shadow names."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.xml_io import read_xml
+from hashell.atomicfile import write_atomically
+from hashell.client.cluster_source import FileSource, LiveSource, Source, find_source
+from hashell.model.cib.document import CallOption, Rc, move_to_new_document
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
+from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.client import CibClient, CibError
+
+
+def select_source(settings: NodeSettings) -> Source:
+    """Return the CIB to use: the file that CIB_file or CIB_shadow names, or else the local node's live CIB.
+
+    Unlike the shell, the tools never fall back to another embedded node.
+    """
+    return find_source() if os.environ.get("CIB_file") or os.environ.get("CIB_shadow") else LiveSource(settings)  # noqa: SIM112
+
+
+class FileClient:
+    """Applies requests to a CIB file by the CIB manager's rules. The file is read once, so it may be a pipe."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._cib = read_xml(file=str(path), code=ExitCode.CONFIG if path.exists() else ExitCode.NOSUCH)
+        if self._cib.tag != "cib":
+            raise ToolError(f"{path} is not a CIB: its root is <{self._cib.tag}>", ExitCode.CONFIG)
+
+    async def call(
+        self,
+        op: str,
+        *,
+        section: str | None = None,
+        data: etree._Element | None = None,
+        options: int = 0,
+        user: str | None = None,
+    ) -> etree._Element | None:
+        """Perform one request, save any change and return the output. Raises CibError."""
+        from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
+
+        request = CibRequest(op=op, section=section, options=CallOption(options), data=data, user=user)
+        is_query = op == "cib_query"
+        outcome = (perform_query if is_query else perform)(self._cib, request, RequestContext(now_text=time.ctime()))
+        if outcome.rc not in (Rc.OK, Rc.SCHEMA_UNCHANGED):
+            raise CibError(op, outcome.rc, outcome.output)
+        if not is_query:
+            self._cib = outcome.document
+            write_atomically(self._path, pretty(self._cib))
+        return outcome.output
+
+
+CibAccess = CibClient | FileClient
+
+
+@contextlib.asynccontextmanager
+async def open_cib(settings: NodeSettings, tool: str) -> AsyncIterator[CibAccess]:
+    """Connect to the selected CIB; `tool` is recorded as the client of each change."""
+    source = select_source(settings)
+    if isinstance(source, FileSource):
+        yield FileClient(source.path)
+        return
+    client = CibClient(settings, tool)
+    await client.connect()
+    try:
+        yield client
+    finally:
+        await client.close()
+
+
+async def find_all(cib: CibAccess, xpath: str) -> list[etree._Element]:
+    """Return copies of the elements that match an XPath."""
+    try:
+        found = await cib.call("cib_query", section=xpath, options=CallOption.XPATH)
+    except CibError as error:
+        if error.rc != Rc.ENXIO:
+            raise
+        return []
+    return [] if found is None else list(found) if found.tag == "xpath-query" else [found]
+
+
+async def query_all(cib: CibAccess) -> etree._Element:
+    """Query the whole CIB and return it as a standalone XML document."""
+    found = await cib.call("cib_query")
+    if found is None:
+        raise CibError("cib_query", Rc.ENXIO)
+    return move_to_new_document(found)
+
+
+async def read_cib(settings: NodeSettings, tool: str) -> etree._Element:
+    """Connect, and return the whole CIB."""
+    async with open_cib(settings, tool) as cib:
+        return await query_all(cib)

@@ -1,0 +1,45 @@
+"""XML input of the tools, and their `--output-as=xml` result."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.agenttools.errors import ToolError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
+from hashell.model.text.xml_format import decompress_cib, parse, pretty
+from hashell.stack.local_files import read_file
+
+
+def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode) -> etree._Element:
+    """Parse XML from a string, a file or, if neither is given, standard input.
+
+    Raises ToolError with the given exit code if the input is unreadable or malformed.
+    """
+    path = Path(file) if file is not None and file != "-" else None
+    origin = "the command line" if text is not None else path or "standard input"
+    try:
+        if text is not None:
+            return parse(text.strip().encode())
+        return parse(
+            decompress_cib(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES))
+        )
+    except (OSError, ValueError, etree.XMLSyntaxError) as error:
+        raise ToolError(f"cannot read XML from {origin}: {error}", code) from None
+
+
+def print_result(command: Sequence[str], content: Iterable[etree._Element], error: ToolError | None = None) -> None:
+    """Print a `<pacemaker-result>` with the content and the status of the command."""
+    from hashell.status.crm_mon.xml_report import API_VERSION
+
+    root = etree.Element("pacemaker-result", {"api-version": API_VERSION, "request": shlex.join(command)})
+    root.extend(content)
+    status = etree.SubElement(root, "status", code=str(int(error.code) if error else 0), message=str(error or "OK"))
+    if error:
+        etree.SubElement(etree.SubElement(status, "errors"), "error").text = f"{command[0]}: {error}"
+    sys.stdout.write(pretty(root))

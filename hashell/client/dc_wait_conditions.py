@@ -1,0 +1,28 @@
+"""Queries the conditions that the DC is waiting for."""
+
+from __future__ import annotations
+
+import asyncio
+
+from hashell.client.cluster_source import LiveSource, Source
+from hashell.model.dc_wait_reasons import Wait
+from hashell.stack.wire.crmd.client import CrmdClient
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.stack.wire.pacemaker.client import Denied
+
+_TIMEOUT = 2.0
+
+
+async def read_waits(source: Source) -> tuple[Wait, ...]:
+    """Return the conditions that the DC is waiting for, or () if it is unreachable, which is reported separately."""
+    if not isinstance(source, LiveSource):
+        return ()
+    client = CrmdClient(source.settings)
+    try:
+        async with asyncio.timeout(_TIMEOUT):
+            await client.connect()
+            return await client.waits()
+    except (Denied, IpcError, OSError):
+        return ()
+    finally:
+        await client.close()

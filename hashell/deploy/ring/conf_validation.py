@@ -1,0 +1,213 @@
+"""Validation of a corosync.conf, with the membership daemon's parser and against the hosts that it names.
+
+Once distributed, a file that fails these checks would prevent every node from starting.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import shlex
+import shutil
+import socket
+from collections.abc import Collection, Iterator, Sequence
+
+from hashell.client.diagnostics import CommandFailed, Warned
+from hashell.client.hosts import Host, local_hostname, map_hosts
+from hashell.deploy.events import ProgressCallback, warn
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.diagnostics import NotSupported, UnknownKey
+from hashell.stack.corosyncconf.links import crypto_names
+from hashell.stack.corosyncconf.nodes import ConfNode, read_nodes, required_nodes
+from hashell.stack.corosyncconf.parser import Conf, parse_conf
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.membership.effective_config import build_effective_config, find_short_timeouts
+from hashell.stack.membership.transport.knet.config_loader import check_knet
+from hashell.stack.supervisor.startup_checks import corosync_pid
+
+_NO_KEY = "no key"
+# Prints a host's IPv4 addresses, IPv6 addresses and authkey checksum.
+_ASK = (
+    "cat /proc/net/fib_trie; echo; cat /proc/net/if_inet6 2>/dev/null; echo; sha256sum < {key} 2>/dev/null || echo {no}"
+)
+
+
+def runs_bundled(settings: NodeSettings) -> bool:
+    """Return whether this host uses hashell's membership daemon rather than Corosync."""
+    return settings.embedded or not (corosync_pid(settings) or shutil.which("corosync"))
+
+
+def validate_conf(text: str, where: str = "the new corosync.conf", *, bundled: bool = False) -> str:
+    """Return `text` if it is a valid corosync.conf for all of its nodes. Raises HashellError with every error.
+
+    bundled: also reject Corosync features that hashell's membership daemon lacks.
+    """
+    conf = parse_conf(text, where)
+    nodes = required_nodes(conf) if bundled else read_nodes(conf)
+    faults: dict[str, Diagnostic] = {}
+    for node in nodes:
+        try:
+            if conf.text("totem.transport", "knet") == "knet":
+                check_knet(conf, nodes)
+            build_effective_config(conf, nodes, node)
+        except HashellError as error:
+            faults.update({str(d): d for d in error.diagnostics if bundled or not isinstance(d, NotSupported)})
+    if faults:
+        raise HashellError(*faults.values())
+    return text
+
+
+def conf_warnings(text: str, before: str = "") -> list[Diagnostic]:
+    """Return warnings for unknown keys, short timeouts and duplicate addresses that a corosync.conf edit adds."""
+
+    def unread(conf: str) -> dict[str, UnknownKey]:
+        return {w.key: w for w in parse_conf(conf, "corosync.conf").warnings if isinstance(w, UnknownKey)}
+
+    def short(conf: str) -> dict[str, Diagnostic]:
+        try:
+            parsed = parse_conf(conf, "corosync.conf")
+            return {doubt.code: doubt for doubt in find_short_timeouts(parsed, read_nodes(parsed))}
+        except HashellError:
+            return {}  # an error, which has already been reported
+
+    shared = [
+        address
+        for address in CorosyncText(text).shared_addresses()
+        if address not in CorosyncText(before).shared_addresses()
+    ]
+    return [
+        *(found for key, found in unread(text).items() if key not in unread(before)),
+        *(found for code, found in short(text).items() if code not in short(before)),
+        *(
+            Warned(message=f"{address} is the address of two links or nodes", hint="`corosync link show` lists them")
+            for address in shared
+        ),
+    ]
+
+
+def check_machines(
+    tell: ProgressCallback, text: str, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()
+) -> None:
+    """Check that `hosts` have the addresses and key that a corosync.conf needs. Raises HashellError.
+
+    Unreachable hosts are skipped with a warning. `known` has the (node, address) pairs already in use. A missing one is
+    only a warning, so that a downed interface does not block unrelated changes.
+    """
+    conf = parse_conf(text, "the new corosync.conf")
+    wanted = {node.label: node for node in read_nodes(conf)}
+    asked = [host for host in hosts if host.name in wanted]
+    answers = dict(zip([host.name for host in asked], map_hosts(asked, _query_host)))
+    faults: list[Diagnostic] = []
+    keys: dict[str, str] = {}
+    for name, answer in answers.items():
+        if isinstance(answer, HashellError):
+            warn(tell, f"{answer.diagnostics[0].text()}: its addresses are not checked")
+            continue
+        ipv4, ipv6, keys[name] = answer
+        for word, fault in _missing_addresses(conf, wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):
+            if (name, word) in known:
+                warn(tell, fault.text())
+            else:
+                faults.append(fault)
+    if crypto_names(conf)[1] != "none" and not (conf.has("totem.key") or conf.has("totem.keyfile")):
+        faults += _check_keys(keys, asked)
+    if faults:
+        raise HashellError(*faults)
+
+
+def addresses_in(text: str) -> set[tuple[str, str]]:
+    """Return the (node, address) pairs of a corosync.conf; empty if it cannot be parsed."""
+    try:
+        return {(node.label, word) for node in read_nodes(parse_conf(text, "")) for word in node.addresses}
+    except HashellError:
+        return set()
+
+
+def hosts_in_conf(text: str, known: Sequence[Host]) -> list[Host]:
+    """Return a host for each node of a corosync.conf, reusing those in `known`."""
+    by_name = {host.name: host for host in known}
+    settings = known[0].settings
+    return [
+        by_name.get(name) or Host(name, settings, local=name == local_hostname()) for name in CorosyncText(text).names()
+    ]
+
+
+def _query_host(host: Host) -> tuple[str, str, str] | HashellError:
+    """Return a host's kernel IPv4 and IPv6 address tables and authkey checksum, or the connection error."""
+    command = _ASK.format(key=shlex.quote(str(host.settings.authkey)), no=shlex.quote(_NO_KEY))
+    try:
+        parts = host.run(command).stdout.decode("utf-8", "replace").split("\n\n")
+    except HashellError as error:
+        return error
+    ipv4, ipv6, key = (*parts, "", "", "")[:3]
+    return ipv4, ipv6, key.strip()
+
+
+def _parse_fib_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
+    """Parse local addresses from /proc/net/fib_trie: `|-- ADDRESS` followed by `/LENGTH host LOCAL`."""
+    address = ""
+    for line in text.splitlines():
+        words = line.split()
+        if words[:1] == ["|--"]:
+            address = words[1]
+        elif words[1:] == ["host", "LOCAL"] and address:
+            yield ipaddress.IPv4Network(address + words[0], strict=False)
+
+
+def _parse_if_inet6(text: str) -> Iterator[ipaddress.IPv6Network]:
+    """Parse local addresses from /proc/net/if_inet6, where each is 32 hex digits."""
+    for line in text.splitlines():
+        digits = line.partition(" ")[0]
+        if len(digits) == 32:
+            yield ipaddress.IPv6Network(int(digits, 16))
+
+
+def _missing_addresses(
+    conf: Conf, node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
+) -> Iterator[tuple[str, Diagnostic]]:
+    """Yield each configured address that the node's host does not have, with its diagnostic."""
+    for word in node.addresses:
+        try:
+            found = {
+                ipaddress.ip_address(str(entry[4][0]).partition("%")[0])
+                for entry in socket.getaddrinfo(word, None, type=socket.SOCK_DGRAM)
+            }
+        except (OSError, ValueError):
+            yield (
+                word,
+                CommandFailed(
+                    message=f"cannot resolve {word}, an address of {node.label}",
+                    hint="give a numeric address, or add the name to /etc/hosts",
+                    reason="no-address",
+                ),
+            )
+            continue
+        if own and not any(address in network for address in found for network in own):
+            yield (
+                word,
+                CommandFailed(
+                    message=f"{node.label} does not have the address {word}",
+                    hint=f"`ip addr` on {node.label} lists those it has",
+                    reason="wrong-network",
+                ),
+            )
+
+
+def _check_keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
+    """Yield errors for missing or differing authkeys."""
+    place = hosts[0].settings.authkey if hosts else ""
+    for name, key in keys.items():
+        if key in ("", _NO_KEY):
+            yield CommandFailed(
+                message=f"encryption is enabled, but {name} has no key in {place}",
+                hint=f"create one: (umask 077; head -c 256 /dev/urandom >{place}); then copy it to every node: "
+                f"cluster copy {place}",
+                reason="secret-missing",
+            )
+    there = {key: name for name, key in keys.items() if key not in ("", _NO_KEY)}
+    if len(there) > 1:
+        yield CommandFailed(
+            message=f"{' and '.join(there.values())} have different keys in {place}",
+            hint=f"copy one node's key to all: cluster copy {place}",
+            reason="secret-differs",
+        )

@@ -1,0 +1,170 @@
+"""Pacemaker and Corosync metric families, with the names, labels and values of ha_cluster_exporter 1.4."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from prometheus_client.core import GaugeMetricFamily
+
+from hashell.model.values.scores import score
+from hashell.status.board.notices import notices_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
+from hashell.status.metrics import Metrics, collect_metrics
+
+if TYPE_CHECKING:
+    from lxml import etree
+
+    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.ring.view import RingView, Votes
+
+PREFIX = "ha_cluster_"
+
+
+def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
+    """Yield the metrics for nodes, resources, attributes, constraints, problems and notices."""
+    found = collect_metrics(facts.ws)
+    yield _nodes(found)
+    yield _attributes(found)
+    yield _resources(found)
+    yield _plain("pacemaker_stonith_enabled", "Whether fencing is enabled", float(found.fencing_enabled))
+    yield _plain(
+        "pacemaker_maintenance_mode_enabled",
+        "Whether the cluster is in maintenance mode",
+        float(facts.ws.in_maintenance),
+    )
+    yield from _fail_counts(found)
+    yield _constraints(facts.cib)
+    changed = facts.cib.get("cib-last-written") or ""
+    try:
+        moment = time.mktime(time.strptime(changed, "%a %b %d %H:%M:%S %Y"))
+    except ValueError:
+        moment = 0.0
+    yield _plain("pacemaker_config_last_change", "When the configuration was last changed, epoch seconds", moment)
+    board = facts.board()
+    yield _count_by_kind("problems", "Number of problems that `hashell status` reports", problems_of(board))
+    yield _count_by_kind(
+        "notices",
+        "Number of notices that `hashell status` reports, such as disabled resources and configuration warnings",
+        notices_of(board),
+    )
+
+
+def _count_by_kind(name: str, text: str, findings: Sequence[Problem]) -> GaugeMetricFamily:
+    family = GaugeMetricFamily(PREFIX + name, text, labels=["kind"])
+    counts = Counter(each.kind for each in findings)
+    for kind in ("cluster", "node", "resource", "constraint"):
+        family.add_metric([kind], float(counts[kind]))
+    return family
+
+
+def _plain(name: str, text: str, value: float) -> GaugeMetricFamily:
+    return GaugeMetricFamily(PREFIX + name, text, value=value)
+
+
+def _nodes(found: Metrics) -> GaugeMetricFamily:
+    family = GaugeMetricFamily(PREFIX + "pacemaker_nodes", "The state of each node", labels=["node", "type", "status"])
+    for node in found.nodes:
+        for status, holds in node.flags.items():
+            family.add_metric([node.name, node.kind, status], float(holds))
+    return family
+
+
+def _attributes(found: Metrics) -> GaugeMetricFamily:
+    family = GaugeMetricFamily(
+        PREFIX + "pacemaker_node_attributes",
+        "Node attributes; 1 for each that is set",
+        labels=["node", "name", "value"],
+    )
+    for node in found.nodes:
+        for name, value in node.attributes.items():
+            family.add_metric([node.name, name, value], 1.0)
+    return family
+
+
+def _resources(found: Metrics) -> GaugeMetricFamily:
+    labels = ["node", "resource", "role", "managed", "status", "agent", "group", "clone"]
+    family = GaugeMetricFamily(PREFIX + "pacemaker_resources", "The state of each resource instance", labels=labels)
+    seen: set[tuple[str, ...]] = set()
+    for one in found.instances:
+        for node in one.nodes or ("",):
+            for status, holds in one.flags.items():
+                managed = str(one.managed).lower()
+                values = (node, one.resource, one.role, managed, status, one.agent, one.group, one.clone)
+                if values not in seen:  # stopped clone instances have identical labels
+                    seen.add(values)
+                    family.add_metric(values, float(holds))
+    return family
+
+
+def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
+    counts = GaugeMetricFamily(
+        PREFIX + "pacemaker_fail_count", "Failures of a resource on a node", labels=["node", "resource"]
+    )
+    limits = GaugeMetricFamily(
+        PREFIX + "pacemaker_migration_threshold",
+        "Fail count that bans a resource from a node",
+        labels=["node", "resource"],
+    )
+    for one in found.fail_counts:
+        counts.add_metric([one.node, one.resource], math.inf if one.count >= 1_000_000 else float(one.count))
+        limits.add_metric([one.node, one.resource], float(one.threshold))
+    yield counts
+    yield limits
+
+
+def _constraints(cib: etree._Element) -> GaugeMetricFamily:
+    """Return the location constraint scores as written. Rules and resource sets are not expanded."""
+    family = GaugeMetricFamily(
+        PREFIX + "pacemaker_location_constraints",
+        "Scores of location constraints",
+        labels=["constraint", "node", "resource", "role"],
+    )
+    for element in cib.iterfind("configuration/constraints/rsc_location"):
+        number = float(score(element.get("score")))
+        if abs(number) >= 1_000_000:
+            number = math.copysign(math.inf, number)
+        labels = [element.get(name, "") for name in ("id", "node", "rsc")]
+        family.add_metric([*labels, element.get("role", "").lower()], number)
+    return family
+
+
+def corosync_families(ring: RingView) -> Iterator[GaugeMetricFamily]:
+    """Yield the metrics for votes, members and links."""
+    if ring.votes is not None:
+        yield from _votes(ring, ring.votes)
+    rings = GaugeMetricFamily(
+        PREFIX + "corosync_rings",
+        "Links of each member; 1 while it is healthy",
+        labels=["ring_id", "node_id", "number", "address"],
+    )
+    for link in ring.links:
+        labels = [ring.facts.get("srp.ring_id", ""), str(link.node), str(link.number), link.remote]
+        rings.add_metric(labels, float(link.connected))
+    yield rings
+    yield _plain(
+        "corosync_ring_errors", "Links that are not connected", float(sum(not link.connected for link in ring.links))
+    )
+
+
+def _votes(ring: RingView, votes: Votes) -> Iterator[GaugeMetricFamily]:
+    yield _plain("corosync_quorate", "Whether this partition has quorum", float(votes.total >= votes.quorum > 0))
+    family = GaugeMetricFamily(PREFIX + "corosync_quorum_votes", "Quorum vote counts", labels=["type"])
+    for kind, value in (
+        ("expected_votes", votes.expected),
+        ("highest_expected", votes.expected),
+        ("total_votes", votes.total),
+        ("quorum", votes.quorum),
+    ):
+        family.add_metric([kind], float(value))
+    yield family
+    members = GaugeMetricFamily(
+        PREFIX + "corosync_member_votes", "Votes of each member", labels=["node_id", "node", "local"]
+    )
+    for node, count in votes.of.items():
+        members.add_metric([str(node), ring.name(node), str(node == ring.here).lower()], float(count))
+    yield members

@@ -1,0 +1,104 @@
+"""Name-value pairs of resources, nodes and operations, and the options of the cluster.
+
+Ids are those that Pacemaker's own tools would give.
+"""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.grammar.cib import Cib, object_error
+from hashell.grammar.syntax_tree import DEFAULT_SET_IDS
+from hashell.model.secrets import HIDDEN, is_redacted_value
+from hashell.model.values.ids import sanitize_id
+from hashell.model.values.scores import score, score_text
+
+Element = etree._Element
+
+
+def find_pair(owner: Element, tag: str, name: str) -> Element | None:
+    """Return the first nvpair with this name in the owner's `tag` sets, or None."""
+    return next((pair for pair in owner.iterfind(f"{tag}/nvpair") if pair.get("name") == name), None)
+
+
+def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
+    ident = cib.ids().new(sanitize_id(f"{block.get('id')}-{name}"))
+    etree.SubElement(block, "nvpair", id=ident, name=name, value=value)
+
+
+def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, tag: str, own_set: bool = False) -> None:
+    """Update an existing nvpair, or add one to a set without rules, creating the set `set_id` if needed.
+
+    own_set: add a new pair only to the set `set_id`, as Pacemaker's crm_resource does.
+    """
+    sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
+    pair = find_pair(owner, tag, name)
+    if pair is not None:
+        pair.set("value", value)
+    else:
+        plain = next((s for s in sets if s.find("rule") is None and (not own_set or s.get("id") == set_id)), None)
+        block = plain if plain is not None else etree.SubElement(owner, tag, id=cib.ids().new(set_id))
+        add_pair(cib, block, name, value)
+    _enforce(cib, owner, set_id, name, value, tag)
+
+
+def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: str) -> None:
+    """Ensure that a newly set attribute takes effect when a higher-priority attribute set overrides it.
+
+    Templates and referenced sets are never edited; a set with a higher score is added instead.
+    """
+    winner = next(iter(cib.query.attributes(owner, tag).settings(name)), None)
+    if winner is None or winner.conditional or winner.value == value:
+        return
+    if owner in winner.source.iterfind("../.."):
+        winner.source.set("value", value)
+        return
+    highest = max(score(block.get("score")) for block in cib.query.children(winner.owner, tag))
+    block = etree.Element(tag, id=cib.ids().new(set_id), score=score_text(highest + 1))
+    owner.findall(tag)[-1].addnext(block)
+    add_pair(cib, block, name, value)
+
+
+def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> bool:
+    """Delete the nvpairs with this name, and return whether any existed. keep: do not remove emptied sets."""
+    found = [pair for pair in owner.findall(f"{tag}/nvpair") if pair.get("name") == name]
+    for pair in found:
+        block = pair.getparent()
+        assert block is not None
+        block.remove(pair)
+        if not keep and not len(block):
+            owner.remove(block)
+    return bool(found)
+
+
+def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = "instance_attributes") -> None:
+    """Set a parameter directly on a resource. Raises HashellError.
+
+    `tag` can select meta or utilization attributes instead.
+    """
+    if is_redacted_value(name, value):
+        raise object_error(
+            f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value"
+        )
+    set_pair(cib, cib.resource(resource), f"{resource}-{tag}", name, value, tag=tag, own_set=True)
+
+
+def delete_parameter(
+    cib: Cib, resource: str, name: str, *, tag: str = "instance_attributes", keep: bool = True
+) -> None:
+    """Delete a resource parameter. As with Pacemaker's tools, an emptied set remains unless `keep` is false."""
+    if not delete_pair(cib.resource(resource), tag, name, keep=keep):
+        raise object_error(f"{name} of {resource} is not set")
+
+
+def set_option(cib: Cib, name: str, value: str) -> None:
+    """Set a cluster property."""
+    pair = cib.query.options().source(name)
+    if pair is not None:
+        pair.set("value", value)
+        return
+    section = cib.section("crm_config")
+    block = next((b for b in section.findall("cluster_property_set") if not b.get("id-ref")), None)
+    if block is None:
+        block = etree.SubElement(section, "cluster_property_set", id=DEFAULT_SET_IDS["property"])
+    add_pair(cib, block, name, value)

@@ -1,0 +1,107 @@
+"""Health checks of the configuration and the present state, as the CIB has them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.authoring.workspace import Workspace
+from hashell.health.context import Context
+from hashell.health.results import Check, State, conclude
+from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.model.unresponsive_daemons import EXECUTOR
+from hashell.status.board.notices import notices_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
+from hashell.status.eligible_nodes import find_missing_replicas
+from hashell.status.ring.lease import uses_dlm
+
+_HEALTHY = {
+    "cluster": "there is a DC and quorum, and fencing is enabled",
+    "node": "no node is lost",
+    "resource": "all resources that should run are running, and none has failed",
+    "constraint": "no move or ban constraint is left over",
+}
+#: Boolean cluster options: the safe value, and the effect of the other one.
+_SAFEGUARDS = {
+    "maintenance-mode": (False, "no resource is recovered"),
+    "startup-fencing": (True, "resources may start while an unseen node still runs them"),
+    "enable-startup-probes": (True, "a resource that already runs may be started a second time"),
+}
+
+
+class _NoDialogue:
+    """A silent stand-in for the user interface, for validating the configuration non-interactively."""
+
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        """Discard progress messages."""
+
+    def out(self, text: str) -> None:
+        """Discard output."""
+
+    def insist(self, question: str) -> bool:
+        return False
+
+
+def check_configuration(context: Context) -> Iterator[Check]:
+    """Validate the committed configuration as `verify` does."""
+    refused, found = Workspace(context.connection, _NoDialogue()).findings(everything=True)
+    if count := sum(each.severity is Severity.ERROR for each in (*refused, *found)):
+        message = f"the configuration has {count} error{'s' * (count != 1)}"
+        yield Check("configuration", State.PROBLEM, message, "`verify` lists them", separator=": ")
+    else:
+        yield Check("configuration", State.OK, "the configuration is valid")
+
+
+def check_status(context: Context) -> Iterator[Check]:
+    """Report the problems and notices of `status`, pending nodes, and missing clone instances."""
+    board = context.board
+    found: dict[str, list[Check]] = {kind: [] for kind in _HEALTHY}
+    for problem in problems_of(board):
+        found[problem.kind].append(_convert(problem, State.PROBLEM))
+    reported = {check.node for check in found["node"]}
+    for name in (node.name for node in board.nodes if node.state == "pending" and node.name not in reported):
+        message = f"{name} is a member, but its controller has not joined, which can block starts and promotions"
+        advice = f"if this lasts, run `cluster restart {name}`, or set node-pending-timeout to have such nodes fenced"
+        found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))
+    found["resource"] += _check_replicas(context)
+    is_stale = board.unwatched() or any(daemon == EXECUTOR for _, daemon, _ in board.silent)
+    for kind, checks in found.items():
+        if kind == "resource" and (is_stale or any(resource.lost for resource in board.resources)):
+            yield from checks  # a notice or the node's problem says why their state is not known
+        else:
+            yield from conclude(f"status-{kind}", checks, _HEALTHY[kind])
+    yield from (_convert(notice, State.NOTE) for notice in notices_of(board))
+
+
+def _convert(problem: Problem, state: State) -> Check:
+    tail = problem.text.removeprefix(problem.what)
+    advice = tail.lstrip(";:, ")
+    resource = problem.subject if problem.kind == "resource" else ""
+    separator = tail.removesuffix(advice)
+    return Check(f"status-{problem.kind}", state, problem.what, advice, problem.node, resource, separator)
+
+
+def _check_replicas(context: Context) -> Iterator[Check]:
+    reported = {(risk.subject, risk.node) for risk in context.board.risks}
+    for clone, nodes in find_missing_replicas(context.working_set):
+        for node in (node for node in nodes if (clone.id, node) not in reported):
+            message, advice = f"{clone.id} lacks an instance on {node}", f"`why {clone.id} {node}` shows the reason"
+            yield Check("replicas", State.PROBLEM, message, advice, node, clone.id)
+
+
+def check_safeguards(context: Context) -> list[Check]:
+    """Report cluster options that are meant for emergencies or maintenance."""
+    query = context.query
+    unsafe = [
+        (name, str(not safe).lower(), str(safe).lower(), effect)
+        for name, (safe, effect) in _SAFEGUARDS.items()
+        if query.is_enabled(name) != safe
+    ]
+    if query.option("no-quorum-policy").lower() == "ignore":
+        effect = "an isolated node keeps its resources and fences the others"
+        unsafe.append(("no-quorum-policy", "ignore", "freeze" if uses_dlm(query) else "stop", effect))
+    found = (
+        Check("safeguards", State.PROBLEM, f"{name}={value}: {effect}", f"run `configure property {name}={safe}`")
+        for name, value, safe, effect in unsafe
+    )
+    return conclude("safeguards", found, "no emergency setting is left on")

@@ -1,0 +1,134 @@
+"""The health check that each node's fence devices can be reached from the other nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shlex
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.connect import open_cluster
+from hashell.client.fencing.coverage import device_users
+from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
+from hashell.client.hosts import Host, last_line
+from hashell.health.context import Context
+from hashell.health.results import Check, State, conclude
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError, printable
+from hashell.model.query.fencing import WATCHDOG_AGENT
+
+_ID = "fence-devices"
+_TIMEOUT = 30.0
+#: Seconds after which a device gets no further query. A real fencing request has to wait for each one.
+_BUDGET = 60.0
+#: These fence without contacting a device.
+_PASSIVE = (WATCHDOG_AGENT, "fence_lease", "fence_kdump")
+
+
+def check_fence_devices(context: Context) -> list[Check]:
+    """Check that each online node's fence devices answer a query from another node. No node is fenced."""
+    if not (context.is_live and context.scope.devices and context.board.stonith_enabled):
+        return []
+    if any(n.state == "UNCLEAN" for n in context.board.nodes) or any(
+        e.state == "pending" for e in context.board.fencing
+    ):
+        return [Check(_ID, State.UNKNOWN, "the fence devices were not queried, so as not to delay a pending fencing")]
+    targets = [each for each in fencing_of_nodes(context.cib) if each.node in context.list_online("member", "remote")]
+    users = device_users(context.cib, time.time())
+    members = sorted(context.access.keys() & context.list_online("member"), key=lambda n: (n != context.local_name, n))
+    plans: dict[str, dict[str, list[str]]] = {}
+    for target in targets:
+        for device in (each for each in target.devices if not each.missing and each.agent not in _PASSIVE):
+            if survivors := [name for name in members if name != target.node and name in users.get(device.id, members)]:
+                plans.setdefault(device.id, {})[target.node] = survivors
+
+    def query_targets(device: str) -> dict[str, list[Check]]:
+        deadline = time.monotonic() + _BUDGET
+        return {
+            node: list(_try_survivors(context, device, node, names, deadline)) for node, names in plans[device].items()
+        }
+
+    with ThreadPoolExecutor(max_workers=16) as pool:
+        answers = dict(zip(plans, pool.map(query_targets, plans)))
+    found = [
+        check
+        for target in targets
+        for check in assess(target, {each: answers.get(each.id, {}).get(target.node, []) for each in target.devices})
+    ]
+    asker = "a surviving node" if context.scope.peers else "this node"
+    return conclude(_ID, found, f"the fence devices answer {asker} for each target") if plans else []
+
+
+def assess(target: NodeFencing, attempts: dict[FenceDevice, list[Check]]) -> Iterator[Check]:
+    """Yield health results for the failed queries to one node's fence devices.
+
+    A failure is downgraded to a note if another node reached the same device.
+    """
+    failed = [device for device, checks in attempts.items() if checks and checks[-1].state is not State.OK]
+    for device, checks in attempts.items():
+        if device not in failed:
+            yield from (replace(check, state=State.NOTE) for check in checks if check.state is State.PROBLEM)
+        elif device.named or not target.can_be_fenced(failed):  # without a host list, it may be meant for other nodes
+            yield from checks
+
+
+def _try_survivors(
+    context: Context, device: str, target: str, survivors: Sequence[str], deadline: float
+) -> Iterator[Check]:
+    for name in survivors:
+        host = context.access[name]
+        if time.monotonic() > deadline:
+            state, reason = State.UNKNOWN, "earlier queries of the device took too long"
+        elif isinstance(host, str):
+            state, reason = State.UNKNOWN, host
+        elif host.local:
+            state, reason = asyncio.run(query_device(LiveSource(host.settings), device, target))
+        else:
+            state, reason = _query_over_ssh(host, device, target)
+        if state is State.OK:
+            yield Check(_ID, state, reason)
+            return
+        if state is State.UNKNOWN:
+            yield Check(_ID, state, f"{device} was not tested for {target} from {name}: {reason}", "", target, device)
+        else:
+            advice = f"check the device, and its address, credentials and port in `configure show {device}`"
+            yield Check(_ID, state, f"{name} could not fence {target} with {device}: {reason}", advice, target, device)
+
+
+async def query_device(source: Source, device: str, target: str) -> tuple[State, str]:
+    """Query a fence device about an online node from another node, and return the health state and reason."""
+    try:
+        cluster = await open_cluster(source)
+        try:
+            async with asyncio.timeout(_TIMEOUT):
+                test = await cluster.ask_fence_device(device, target)
+        finally:
+            await cluster.close()
+    except TimeoutError:
+        return State.PROBLEM, f"no answer within {_TIMEOUT:.0f} s"
+    except HashellError as error:
+        return State.UNKNOWN, error.diagnostics[0].text()
+    if test.is_off:
+        return State.PROBLEM, f"the device reports {target} as off although it is online"
+    state = State.OK if test.good else State.PROBLEM if test.known and test.was_asked else State.UNKNOWN
+    return state, printable(" ".join(test.text.split()))[-300:]
+
+
+def _query_over_ssh(host: Host, device: str, target: str) -> tuple[State, str]:
+    host, path = replace(host, seconds=2 * _TIMEOUT), "PATH=$PATH:/usr/local/bin:/usr/sbin; "
+    try:
+        result = host.run(path + shlex.join(["hashell", "cluster", "health", "--query-device", device, target]))
+        try:
+            state, reason = json.loads(last_line(result.stdout))
+            return State(state), printable(str(reason))
+        except (ValueError, TypeError):
+            # Pacemaker and older releases can only monitor the device as a whole.
+            result = host.run(path + shlex.join(["stonith_admin", f"--timeout={_TIMEOUT:.0f}", "--query", device]))
+    except HashellError as error:
+        return State.UNKNOWN, error.diagnostics[0].text()
+    if result.returncode == 127:
+        return State.UNKNOWN, "that node has neither this release of hashell nor stonith_admin"
+    return State.PROBLEM if result.returncode else State.OK, printable(last_line(result.stderr))

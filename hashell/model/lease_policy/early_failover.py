@@ -1,0 +1,81 @@
+"""Detection of resources that have failed over before their lost node was fenced.
+
+A resource that was allowed to start early may keep running until that node is fenced or returns. Options, `requires`
+and constraints are therefore ignored here: they may have changed since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.lease_policy.agent_classification import Trait, trait_of
+from hashell.model.lease_policy.unclean_nodes import is_member, select_elements
+from hashell.model.operation import TransitionKey
+from hashell.model.query import CibQuery
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_RUNNING = etree.XPath(
+    "lrm/lrm_resources/lrm_resource/lrm_rsc_op[@rc-code='0' and @op-status='0']"
+    "[@operation='start' or @operation='migrate_from' or @operation='monitor']"
+    "[@id=concat(../@id, '_last_0')]/.."
+)
+_STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start' and @op-status='-1']/..")
+
+
+def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
+    """Yield the resources that may have failed over before fencing: uncloned and not known to be stateful.
+
+    A stateful resource never starts before fencing. If one is active twice, the scheduler must handle that as an error.
+    """
+    configuration = cib.find("configuration")
+    if configuration is None:
+        return
+    query = CibQuery(configuration)
+    for path in ("resources/primitive", "resources/group/primitive"):
+        for primitive in configuration.iterfind(path):
+            if not query.is_fence_device(primitive) and trait_of(query.agent(primitive)) is not Trait.DATA:
+                yield primitive.get("id", "")
+
+
+def running_histories(state: _Element) -> list[_Element]:
+    """Return the histories of the resources that a node_state shows as running."""
+    return select_elements(_RUNNING, state)
+
+
+def active_histories(state: _Element) -> list[_Element]:
+    """Return the operation histories of the resources that are running or starting on a node.
+
+    A start may still be pending when the next node is lost.
+    """
+    return running_histories(state) + starting_histories(state)
+
+
+def starting_histories(state: _Element) -> list[_Element]:
+    """Return the histories of the resources that a node_state shows as starting."""
+    return select_elements(_STARTING, state)
+
+
+def rewrite_as_succeeded(history: _Element, task: str) -> None:
+    """Replace a resource's operation history with one successful entry for the given action."""
+    id = history.get("id")
+    for entry in list(history):
+        if entry.get("id") == f"{id}_last_0":
+            entry.attrib.update(
+                {"operation": task, "operation_key": f"{id}_{task}_0", "op-status": "0", "rc-code": "0"}
+            )
+            if key := TransitionKey.parse(entry.get("transition-key")):  # a probe's key expects "not running"
+                entry.set("transition-key", str(key._replace(target_rc=0)))
+        else:
+            history.remove(entry)
+
+
+def find_failed_over(cib: _Element, node_id: int) -> list[str]:
+    """Return the resources of a lost node that may have failed over before fencing and are active elsewhere."""
+    others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
+    elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}
+    return [id for id in find_early_failover_candidates(cib) if id in elsewhere] if elsewhere else []

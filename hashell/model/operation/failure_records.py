@@ -1,0 +1,119 @@
+"""Storage of failed operations' output in the CIB, where every node can read it and ACLs apply.
+
+A failure's `lrm_rsc_op` carries an excerpt of the output. Fencing erases a node's operation history, so failures that
+cause fencing are also copied to `/cib/status/failure_records`, which schedulers ignore.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from lxml import etree
+
+from hashell.model.agent_result_codes import describe_agent_result
+from hashell.model.events import Event, EventId
+from hashell.model.operation import Operation
+from hashell.model.operation.history import OUTPUT, OUTPUT_RUN, AgentTraits, identify_run, is_failure, record
+from hashell.model.operation.in_flight_operations import AT_JOIN
+from hashell.model.text.output_excerpts import extract_excerpt, summarize
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
+
+MAX_RECORDS = 32
+#: XPath of the records to delete after one was added.
+SURPLUS_RECORDS = f"/cib/status/failure_records/failure_record[position() <= last() - {MAX_RECORDS}]"
+#: Seconds for which a failure counts as the trigger of a later stop.
+_RECOVERY_WINDOW = 600
+_COPIED = (
+    "operation_key", "operation", "interval", "call-id", "rc-code", "op-status", "exit-reason", "last-rc-change",
+    "exec-time", OUTPUT, OUTPUT_RUN,
+)  # fmt: skip
+
+
+def read_output(entry: etree._Element) -> str:
+    """Return the output excerpt of an `lrm_rsc_op`, unless it is left over from an earlier run."""
+    return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
+
+
+def read_reason(entry: etree._Element) -> str:
+    """Return the exit reason of an `lrm_rsc_op` with the most relevant output, as one line."""
+    return summarize(entry.get("exit-reason", ""), read_output(entry))
+
+
+def read_failure(entry: etree._Element, node: str) -> Event:
+    """Convert the `lrm_rsc_op` of a failure to an event, dated at the end of the operation."""
+    action, interval = entry.get("operation", ""), integer_of(entry, "interval")
+    resource = entry.get("operation_key", "").removesuffix(f"_{action}_{interval}")
+    rc, status, duration = (integer_of(entry, name) for name in ("rc-code", "op-status", "exec-time"))
+    return EventId.OPERATION_FAILED.create(
+        f"{action} of {resource} failed on {node} ({describe_agent_result(rc, status)})",
+        when=integer_of(entry, "last-rc-change") + (0 if interval else duration / 1000),
+        bad=True,
+        resource=resource,
+        action=action,
+        interval_ms=interval,
+        node=node,
+        result=describe_agent_result(rc, status),
+        rc=rc,
+        status=status,
+        duration_ms=duration,
+        reason=entry.get("exit-reason"),
+        output=read_output(entry),
+    )
+
+
+def describe_result(op: Operation, node: str) -> Event:
+    """Convert the result of a resource operation to a cluster event."""
+    return EventId.OPERATION_RESULT.create(
+        resource=op.resource,
+        action=op.action,
+        interval_ms=op.interval_ms,
+        node=node,
+        outcome=op.outcome,
+        result=describe_agent_result(op.result.rc, op.result.status),
+        rc=int(op.result.rc),
+        status=int(op.result.status),
+        reason=summarize(op.result.reason, op.result.output) if op.failed else "",
+    )
+
+
+def find_new_failures(diff: etree._Element) -> Iterator[tuple[str, etree._Element]]:
+    """Yield the node id and `lrm_rsc_op` of each failure that a patchset reports for the first time."""
+    for entry in diff.iter("lrm_rsc_op"):
+        if is_failure(entry) and entry.get("crm-debug-origin") != AT_JOIN:
+            owner = next(entry.iterancestors("node_state", "change"), diff)
+            in_path = re.search(r"/node_state\[@id='([^']*)'\]", owner.get("path", ""))
+            yield in_path[1] if in_path else owner.get("id", ""), entry
+
+
+def causes_fencing(op: Operation) -> bool:
+    """Return whether an operation's result gets its node fenced, provided that fencing is enabled."""
+    return op.failed and op.parameters.get("CRM_meta_on_fail", "fence" if op.action == "stop" else "") == "fence"
+
+
+def build_record(op: Operation, previous: Operation | None, node: str, now: float) -> etree._Element:
+    """Build the CIB status entry that keeps a failed operation on record after its node is fenced.
+
+    The preceding operation is included if it is a recent failure, which will have triggered this one.
+    """
+    records = etree.Element("failure_records")
+    kept = etree.SubElement(records, "failure_record", id=f"{node}-{op.key}-{int(now)}", node=node, time=str(int(now)))
+    # An ACL that refers to the resource by id selects this element too.
+    resource = etree.SubElement(kept, "failed_resource", id=base_name(op.resource))
+    for each in filter(None, (previous, op)):
+        entry = record(each, node, "", AgentTraits())[0]
+        if each is op or (is_failure(entry) and op.result.run_time - read_failure(entry, node).when < _RECOVERY_WINDOW):
+            values = {name: value for name in _COPIED if (value := entry.get(name))}
+            etree.SubElement(resource, "failed_op", {"id": f"{each.key}-{each.call_id}", **values})
+    return records
+
+
+def read_records(cib: etree._Element, node: str) -> Iterator[tuple[int, list[Event]]]:
+    """Yield (time, failure events) for each saved record of the failures that led to fencing a node.
+
+    The last event of a record is the one that required fencing. Records without readable failures are skipped.
+    """
+    for kept in cib.iterfind("status/failure_records/failure_record"):
+        if kept.get("node") == node and (failures := [read_failure(entry, node) for entry in kept.iter("failed_op")]):
+            yield integer_of(kept, "time"), failures

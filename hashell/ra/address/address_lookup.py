@@ -1,0 +1,48 @@
+"""The address and interface that an agent job refers to, derived from its parameters.
+
+The lease guard needs them even when the agent itself adds the address.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from ipaddress import ip_address
+
+from hashell.model.lease_policy.agent_classification import ADDRESSES, NAMESPACE
+from hashell.ra.address.interface_selection import best_routes
+from hashell.ra.address.netlink import Address, Route
+from hashell.ra.agent import AgentJob
+
+_PROVIDERS = ("heartbeat", "hashell")
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    address: Address
+    card: str  # interface name; '' if the routes determine it
+
+
+def find_target(job: AgentJob) -> Target | None:
+    """Return the job's virtual IP, or None if it has none, or one on loopback or in another network namespace."""
+    name = ADDRESSES.get(job.agent.type) if job.agent.provider in _PROVIDERS else None
+    if name is None or job.params.get(NAMESPACE):
+        return None
+    try:
+        address = ip_address(job.params.get(name, "").partition("/")[0])
+        if job.params.get("unique_clone_address", "").lower() in ("true", "yes", "on", "1"):
+            address += int(job.params.get("CRM_meta_clone") or 0)
+    except ValueError:
+        return None  # the agent reports the error
+    return None if address.is_loopback else Target(address, job.params.get("nic", "").partition(":")[0])
+
+
+def interface_for(wanted: Target, routes: Iterable[Route], name: Callable[[int], str]) -> str:
+    """Return the name of the network interface for a virtual IP.
+
+    Returns '' if no local network contains the address, in which case no agent can start it.
+    """
+    if wanted.card:
+        return wanted.card
+    networks = best_routes(wanted.address, 0, 0, routes)
+    return name(networks[0].card) if networks else ""

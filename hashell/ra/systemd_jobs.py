@@ -1,0 +1,419 @@
+"""Starting, stopping and monitoring systemd units over D-Bus (docs/reference/daemons.md 6.4).
+
+systemd jobs are asynchronous. Completion is detected by the JobRemoved signal and also by polling, because signals are
+lost while the bus is down.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import errno
+import os
+import signal
+import time
+from collections import deque
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import Any
+
+from hashell.atomicfile import write_atomically
+from hashell.lightclass import replace
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
+from hashell.model.operation import OperationResult
+from hashell.model.values.durations import readable_interval
+from hashell.ra.agent import AgentJob
+from hashell.ra.dbus import BusError, BusLost, Call, SystemBus
+from hashell.ra.shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins
+from hashell.ra.systemd_journal import UnitJournal, read_journal
+
+_OVERRIDE = "50-pacemaker.conf"
+_SERVICE = "org.freedesktop.systemd1"
+_PATH = "/org/freedesktop/systemd1"
+_MANAGER = "org.freedesktop.systemd1.Manager"
+_UNIT = "org.freedesktop.systemd1.Unit"
+_PROPERTIES = "org.freedesktop.DBus.Properties"
+_JOB_REMOVED = f"type='signal',sender='{_SERVICE}',interface='{_MANAGER}',member='JobRemoved'"
+
+_RUNNING = ("active", "reloading", "refreshing")
+_CHANGING = ("activating", "deactivating")
+_REFUSED = ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired")
+_NO_UNIT = (f"{_SERVICE}.NoSuchUnit", f"{_SERVICE}.LoadFailed", f"{_SERVICE}.UnitMasked")
+_NO_METHOD = "org.freedesktop.DBus.Error.UnknownMethod"
+_PATH_CONDITIONS = (
+    "ConditionPathExists",
+    "ConditionPathIsDirectory",
+    "ConditionFileNotEmpty",
+    "ConditionFileIsExecutable",
+)
+_MAX_POLL_SECONDS = 2.0
+_JOBS_REMEMBERED = 256
+_DIAGNOSIS_TIMEOUT = 3.0
+#: Seconds before the previous monitor from which a unit's messages may explain its failure.
+_MONITOR_MARGIN = 5.0
+
+
+class UnitJobs:
+    """Executes resource actions on systemd units over the bus at `bus_address` (None: the system bus)."""
+
+    def __init__(self, bus_address: str | None, override_folder: Path, journalctl: str = "journalctl") -> None:
+        self._journalctl = journalctl
+        self._bus = SystemBus(
+            matches=(_JOB_REMOVED,), on_signal=self._signal, greet=self._subscribe, address=bus_address
+        )
+        self._override_folder = override_folder
+        self._jobs: dict[str, asyncio.Future[str]] = {}
+        self._ended: deque[tuple[str, str]] = deque(maxlen=_JOBS_REMEMBERED)
+        self._has_adopted = False
+        self._survivors: dict[str, str] = {}  #: by unit, the processes for which its stop is waiting
+
+    async def close(self) -> None:
+        """Disconnect from the bus."""
+        await self._bus.close()
+
+    async def run(self, unit: str, job: AgentJob) -> OperationResult:
+        """Execute an action on a unit. A failure result includes the failed command and the unit's journal."""
+        since = time.time() - (job.interval + _MONITOR_MARGIN if job.interval else 0)
+        result = await self._perform(unit, job)
+        is_probe = job.action in ("monitor", "status") and not job.interval
+        if result.rc != OcfCode.OK and result.status in (ExecStatus.DONE, ExecStatus.TIMEOUT) and not is_probe:
+            with contextlib.suppress(TimeoutError, BusError, BusLost):
+                async with asyncio.timeout(_DIAGNOSIS_TIMEOUT):
+                    return await self._add_evidence(unit, result, since)
+        return result
+
+    async def _add_evidence(self, unit: str, result: OperationResult, since: float) -> OperationResult:
+        journal = await read_journal(self._journalctl, unit, since)
+        if result.status == ExecStatus.TIMEOUT:
+            return replace(result, output=journal.output)
+        path, reason = await self._load(unit), result.reason
+        if journal.setting and unit.endswith(".service"):
+            outcome = await self._property(path, "Result", f"{_SERVICE}.Service")
+            if outcome in ("exit-code", "signal", "core-dump"):
+                reason = (
+                    f"failed: {_describe_exit(outcome, journal.status)} in "
+                    f"{await self._name_command(path, journal.setting)}"
+                )
+        elif dependency := await self._find_failed_dependency(path, journal):
+            reason = f"{unit} requires {dependency}, which has failed"
+            journal = await read_journal(self._journalctl, dependency, since)
+        elif errors := await self._inspect_required_paths(path, unit):
+            return replace(result, output="\n".join([*errors, journal.output]).rstrip())
+        return replace(result, reason=reason, output=journal.output)
+
+    async def _name_command(self, path: str, setting: str) -> str:
+        """Return a unit's failed command as SETTING=PROGRAM, omitting the arguments, which may be secret.
+
+        systemd forgets the exit statuses at a reload. If several programs remain possible, only the setting is named.
+        """
+        commands = await self._property(path, setting, f"{_SERVICE}.Service")
+        binding = [(program, status) for program, _argv, may_fail, *_, status in commands if not may_fail]
+        programs = {program for program, status in binding if status} or {program for program, _ in binding}
+        return f"{setting}={programs.pop()}" if len(programs) == 1 else setting
+
+    async def _find_failed_dependency(self, path: str, journal: UnitJournal) -> str:
+        """Return a failed unit that this one requires, directly or through inactive units, or "".
+
+        A unit that was never run keeps the state `failed` from an earlier crash, but logs nothing of its own.
+        """
+        state = await self._property(path, "ActiveState")
+        paths = [path] if state == "inactive" or (state == "failed" and not journal.output) else []
+        for dependent in paths:
+            for relation in ("Requires", "Requisite", "BindsTo"):
+                for name in await self._property(dependent, relation):
+                    required = await self._load(name)
+                    state = await self._property(required, "ActiveState")
+                    if state == "failed":
+                        return str(name)
+                    if state == "inactive" and required not in paths:
+                        paths.append(required)
+        return ""
+
+    async def _inspect_required_paths(self, path: str, unit: str) -> list[str]:
+        """Return an error line for each unusable path that the unit needs. systemd omits the path or the error."""
+        needed: dict[str, bool] = {}
+        with contextlib.suppress(BusError):
+            for name, triggers, negated, value, _ in await self._property(path, "Conditions"):
+                if name in _PATH_CONDITIONS and not (triggers or negated):
+                    needed[value] = name == "ConditionFileIsExecutable"
+            if unit.endswith(".service") and await self._property(path, "Result", f"{_SERVICE}.Service") == "resources":
+                files = await self._property(path, "EnvironmentFiles", f"{_SERVICE}.Service")
+                needed |= {file: False for file, is_optional in files if not (is_optional or {*file} & {*"*?["})}
+        errors = {file: await asyncio.to_thread(_check_path, file, is_program) for file, is_program in needed.items()}
+        return [f"ERROR: {file}: {error}" for file, error in errors.items() if error]
+
+    async def _perform(self, unit: str, job: AgentJob) -> OperationResult:
+        actions = {
+            "start": self._start,
+            "stop": self._stop,
+            "monitor": self._monitor,
+            "status": self._monitor,
+            "reload": self._reload,
+            "restart": self._restart,
+        }
+        action = actions.get(job.action)
+        if action is None:
+            reason = f"systemd units have no action {job.action}"
+            return OperationResult(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED, reason)
+        look = min(_MAX_POLL_SECONDS, job.timeout / 10) if job.timeout else _MAX_POLL_SECONDS
+        try:
+            async with asyncio.timeout(job.timeout or None):
+                await self._adopt_overrides()
+                return await action(unit, job.agent.type, look)
+        except TimeoutError:
+            limit = readable_interval(round(job.timeout * 1000))
+            reason = f"systemd did not finish the {job.action} of {unit} within {limit}"
+            if cause := self._survivors.pop(unit, "") or self._bus.outage:
+                reason += f": {cause}"
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
+        except BusLost as error:
+            reason = f"No connection to the system bus: {error}"
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
+        except BusError as error:
+            return _bus_error_result(job.action, unit, error)
+        except OSError as error:
+            reason = f"The override of {unit} cannot be written: {error.strerror}: {error.filename}"
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
+
+    async def _monitor(self, unit: str, _agent: str, look: float) -> OperationResult:
+        path = await self._load(unit)
+        state = await self._wait_for_stable_state(path, look)
+        if state in _RUNNING:
+            return OperationResult(OcfCode.OK, ExecStatus.DONE)
+        if survivors := await self._describe_survivors(path, unit):
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, f"{state}, but {survivors}")
+        said = await self._explain_failure(path, unit, state, "") if state == "failed" else state
+        return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, said)
+
+    async def _start(self, unit: str, agent: str, look: float) -> OperationResult:
+        path = await self._load(unit)
+        if await self._property(path, "LoadState") == "not-found":
+            return _missing(unit)
+        if await self._property(path, "NeedDaemonReload"):
+            await self._manager("Reload")  # otherwise it would start with outdated unit files
+
+        async def take_control() -> None:
+            # Reload only after the start has begun, because a reload is slow and would prolong the outage.
+            self._write_override(unit, agent)
+            await self._property(path, "ActiveState")  # the reply shows that systemd has begun the job
+            await self._manager("Reload")
+
+        return await self._run_and_verify("StartUnit", path, unit, look, take_control)
+
+    async def _stop(self, unit: str, _agent: str, look: float) -> OperationResult:
+        path = await self._load(unit)
+        self._remove_override(unit)
+        await reload_drop_ins(self._bus)
+        try:
+            await self._job("StopUnit", unit, look)
+        except BusError as error:
+            if error.name not in _NO_UNIT:
+                raise
+        while await self._wait_for_stable_state(path, look) in _RUNNING:
+            await asyncio.sleep(look)
+        while survivors := await self._describe_survivors(path, unit):
+            self._survivors[unit] = survivors
+            await asyncio.sleep(look)
+        self._survivors.pop(unit, None)
+        return OperationResult(OcfCode.OK, ExecStatus.DONE)
+
+    async def _describe_survivors(self, path: str, unit: str) -> str:
+        """Name the processes that have outlived a stopped service; "" if there are none.
+
+        systemd gives up on a process in uninterruptible I/O, or one that it may not kill. That process can still write.
+        """
+        if not unit.endswith(".service"):
+            return ""
+        try:
+            (processes,) = await self._manager("GetUnitProcesses", "s", unit)
+        except BusError as error:
+            if error.name not in (*_NO_UNIT, _NO_METHOD):
+                raise
+            return ""  # systemd unloads a unit only when its control group is empty
+        pids = {pid for _cgroup, pid, _command in processes}
+        if pids and await self._property(path, "KillMode", f"{_SERVICE}.Service") in ("process", "none"):
+            # Such a service leaves its children on purpose, as sshd does its sessions.
+            pids &= {await self._property(path, "ExecMainPID", f"{_SERVICE}.Service")}
+        return f"process {min(pids)} is still running; see: systemctl status {unit}" if pids else ""
+
+    async def _restart(self, unit: str, _agent: str, look: float) -> OperationResult:
+        path = await self._load(unit)
+        return await self._run_and_verify("RestartUnit", path, unit, look)
+
+    async def _reload(self, unit: str, _agent: str, look: float) -> OperationResult:
+        path = await self._load(unit)
+        if not await self._property(path, "CanReload"):
+            reason = f"{unit} cannot be reloaded"
+            return OperationResult(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED, reason)
+        return await self._run_and_verify("ReloadUnit", path, unit, look)
+
+    async def _run_and_verify(
+        self, member: str, path: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
+    ) -> OperationResult:
+        """Run a systemd job, and report success only if the unit is active afterwards.
+
+        For a reload, the job's result is checked too, because a failed reload leaves the unit active.
+        """
+        result = await self._job(member, unit, look, meanwhile)
+        state = await self._wait_for_stable_state(path, look)
+        if state in _RUNNING and (member != "ReloadUnit" or result in ("done", "")):
+            return OperationResult(OcfCode.OK, ExecStatus.DONE)
+        return OperationResult(
+            OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, await self._explain_failure(path, unit, state, result)
+        )
+
+    async def _wait_for_stable_state(self, path: str, look: float) -> str:
+        """Return the unit's ActiveState once it is no longer activating or deactivating."""
+        while (state := str(await self._property(path, "ActiveState"))) in _CHANGING:
+            await asyncio.sleep(look)
+        return state
+
+    async def _explain_failure(self, path: str, unit: str, state: str, result: str) -> str:
+        """Return systemd's reason why a unit is not running after its job."""
+        with contextlib.suppress(BusError):
+            if await self._property(path, "LoadState") == "masked":
+                return f"{unit} is masked"
+        if result == "dependency":
+            return f"{state}: a unit that {unit} needs could not be started"
+        # A skipped start leaves the state and the result of an earlier failure in place.
+        if result == "assert":
+            assertions = " and ".join(await self._find_unmet_conditions(path, "Assert")) or "its assertions hold"
+            return f"assertion failed: systemd starts {unit} only if {assertions}"
+        if result == "done" and (conditions := await self._find_unmet_conditions(path)):
+            return f"skipped: systemd starts {unit} only if {' and '.join(conditions)}"
+        with contextlib.suppress(BusError):
+            outcome = str(await self._property(path, "Result", f"{_SERVICE}.Service"))
+            if outcome not in ("", "success"):
+                code = int(await self._property(path, "ExecMainStatus", f"{_SERVICE}.Service"))
+                return f"{state}: {_describe_exit(outcome, code)}; see: journalctl -u {unit}"
+        return state
+
+    async def _find_unmet_conditions(self, path: str, kind: str = "Condition") -> list[str]:
+        """Return the unmet settings of a `kind`, Condition or Assert: all of them, if a reload erased their results."""
+        with contextlib.suppress(BusError):
+            if not await self._property(path, f"{kind}Result"):
+                results = {
+                    f"{name}={'|' * triggers}{'!' * negated}{value}": result
+                    for name, triggers, negated, value, result in await self._property(path, f"{kind}s")
+                }
+                return [condition for condition, result in results.items() if result < 0] or list(results)
+        return []
+
+    # -- Pacemaker-compatible unit overrides ---------------------------------------------------------------------
+
+    def _override(self, unit: str) -> Path:
+        return self._override_folder / f"{unit}.d" / _OVERRIDE
+
+    async def _adopt_overrides(self) -> None:
+        """Update the ordering in systemd drop-in files left by Pacemaker or an earlier hashell release.
+
+        Only the first call has an effect.
+        """
+        if not self._has_adopted:
+            self._has_adopted = True
+            if extend_ordering(self._override_folder.glob(f"*.d/{_OVERRIDE}")):
+                await reload_drop_ins(self._bus)
+
+    def _write_override(self, unit: str, agent: str) -> None:
+        """Write the drop-in that keeps systemd from restarting the unit, or stopping it early at shutdown."""
+        path = self._override(unit)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        lines = ["[Unit]", f"Description=Cluster Controlled {agent}", f"Before={' '.join(CLUSTER_UNITS)}", ""]
+        if unit.endswith(".service"):
+            lines += ["[Service]", "Restart=no", ""]
+        write_atomically(path, "\n".join(lines).encode() + b"\n", mode=0o644)
+
+    def _remove_override(self, unit: str) -> None:
+        path = self._override(unit)
+        path.unlink(missing_ok=True)
+        with contextlib.suppress(OSError):
+            path.parent.rmdir()
+
+    # -- the bus -------------------------------------------------------------------------------------------------------
+
+    @staticmethod
+    async def _subscribe(call: Call) -> None:
+        """Subscribe to systemd's signals, which it emits only while it has subscribers."""
+        try:
+            await call(_SERVICE, _PATH, _MANAGER, "Subscribe")
+        except BusError as error:
+            if error.name != f"{_SERVICE}.AlreadySubscribed":  # subscriptions survive daemon-reexec
+                raise
+
+    def _signal(self, _interface: str, member: str, body: list[Any]) -> None:
+        if member != "JobRemoved" or len(body) < 4:
+            return
+        job, result = str(body[1]), str(body[3])
+        self._ended.append((job, result))
+        waiting = self._jobs.get(job)
+        if waiting is not None and not waiting.done():
+            waiting.set_result(result)
+
+    async def _manager(self, member: str, signature: str = "", *body: Any) -> list[Any]:
+        return await self._bus.call(_SERVICE, _PATH, _MANAGER, member, signature, *body)
+
+    async def _load(self, unit: str) -> str:
+        """Return the unit's D-Bus object path. Nonexistent units have one too."""
+        return str((await self._manager("LoadUnit", "s", unit))[0])
+
+    async def _property(self, path: str, name: str, interface: str = _UNIT) -> Any:
+        (value,) = await self._bus.call(_SERVICE, path, _PROPERTIES, "Get", "ss", interface, name)
+        return value.value
+
+    async def _job(
+        self, member: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
+    ) -> str:
+        """Queue a systemd job, wait for it, and return its result, or '' if the completion signal was missed."""
+        (job,) = await self._manager(member, "ss", unit, "replace")
+        waiting: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+        self._jobs[job] = waiting
+        try:
+            if meanwhile:
+                await meanwhile()
+            for ended, result in self._ended:
+                if ended == job:
+                    return result
+            while not waiting.done():
+                await asyncio.wait([waiting], timeout=look)
+                if not waiting.done() and not await self._exists(job):
+                    return ""
+            return waiting.result()
+        finally:
+            self._jobs.pop(job, None)
+
+    async def _exists(self, job: str) -> bool:
+        try:
+            await self._bus.call(_SERVICE, job, _PROPERTIES, "Get", "ss", f"{_SERVICE}.Job", "State")
+        except BusError:
+            return False
+        return True
+
+
+def _check_path(path: str, is_program: bool) -> str:
+    """Return an error message if a path is inaccessible or a program is not executable, else ""."""
+    try:
+        mode = Path(path).stat().st_mode & 0o777
+    except OSError as error:
+        return error.strerror or str(error)
+    return f"{os.strerror(errno.EACCES)} (mode {mode:04o})" if is_program and not mode & 0o111 else ""
+
+
+def _describe_exit(outcome: str, code: int) -> str:
+    """Format a service's Result together with its exit code or signal name."""
+    if outcome in ("signal", "core-dump") and code in {*signal.Signals}:
+        return f"{outcome} {signal.Signals(code).name}"
+    return f"{outcome} {code}" if outcome == "exit-code" and code else outcome
+
+
+def _missing(unit: str, what: str = "not found") -> OperationResult:
+    return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, f"systemd unit {unit} {what}")
+
+
+def _bus_error_result(action: str, unit: str, error: BusError) -> OperationResult:
+    """Convert a D-Bus error from systemd into an operation result."""
+    if error.name in _NO_UNIT:
+        return _missing(unit, "is masked" if error.name.endswith("Masked") else "not found")
+    if error.name in _REFUSED:
+        reason = f"systemd does not let this user {action} {unit}"
+        return OperationResult(OcfCode.INSUFFICIENT_PRIV, ExecStatus.ERROR, reason)
+    return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, f"systemd refused the {action} of {unit}: {error}")

@@ -1,0 +1,180 @@
+"""The handler of `cluster crash_test`, which injects a fault and watches the recovery."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import last_line, read_local_conf
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.settings import NodeSettings
+from hashell.shell.command_options import Arguments
+from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from hashell.status.board.views import Board
+
+# Process names under hashell and under Pacemaker or Corosync, by crmsh's option.
+_DAEMONS = {
+    "--kill-corosync": ("hashelld-membership", "corosync"),
+    "--kill-pacemakerd": ("hashelld", "pacemakerd"),
+    "--kill-controld": ("hashelld-crmd", "pacemaker-contr"),
+    "--kill-based": ("hashelld-cib", "pacemaker-based"),
+    "--kill-sbd": ("sbd",),
+}
+_CRASH = (
+    "crash_test [-f] [-l] --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd|"
+    "--split-brain|--fence-node NODE [NODE]"
+)
+_KILL_LOOP_SECONDS = 20.0
+# crmsh's option is named after iptables, which is not used here.
+_SPLIT = "--split-brain"
+_SPLIT_SECONDS = 30
+_LEAST_SECONDS = 5.0
+_SECONDS = 180.0
+
+
+def crash_test(session: Session, words: Arguments) -> ExitCode:
+    """Inject a fault and report the recovery, for at most three minutes."""
+    options = list(filter(words.has, (*_DAEMONS, _SPLIT, "--fence-node")))
+    names = list(words)
+    if len(options) != 1 or len(names) > 1:
+        raise HashellError(
+            WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="specify exactly one fault to inject")
+        )
+    board = session.board()
+    if options[0] == "--fence-node" and not names:
+        raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="missing node name"))
+    session.confirm("This injects a real fault into the cluster. Continue", yes=words.has("-f"))
+    if options[0] == "--fence-node":
+        session.run(session.cluster().fence(names[0]))
+        session.note(f"{names[0]} was fenced")
+    elif options[0] == _SPLIT:
+        _isolate_host(session)
+    else:
+        _kill(session, options[0], names)
+        end = time.monotonic() + _KILL_LOOP_SECONDS * words.has("--kill-loop")
+        while time.monotonic() < end:
+            time.sleep(1.0)
+            with contextlib.suppress(HashellError):  # the daemon has not restarted yet
+                _kill(session, options[0], names)
+    session.connection.count_change()
+    before = {r.key: r.nodes for r in board.resources if r.nodes}
+    return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
+
+
+def _isolate_host(session: Session) -> None:
+    """Simulate a network split by temporarily blocking this host's routes to the other nodes.
+
+    The routes are restored even if this process exits.
+    """
+    from hashell.client.hosts import read_local_node_name
+
+    text, here = read_local_conf(NodeSettings()), read_local_node_name()
+    links = text.links().values() if text is not None else []
+    others = [address for of_link in links for name, address in of_link.items() if name != here]
+    if not others:
+        raise failed("this host has no peer nodes", "cluster status", reason="not-in-cluster")
+    ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]
+    close, open_ = ("; ".join(f"{ip} {verb} {way}" for ip, way in ways) for verb in ("add", "del"))
+    result = subprocess.run(["sh", "-c", f"set -e; {close}"], capture_output=True)
+    subprocess.Popen(
+        ["sh", "-c", f"sleep {_SPLIT_SECONDS * (not result.returncode)}; {open_}"],
+        start_new_session=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
+    if result.returncode:
+        raise failed(
+            f"cannot block the routes to {', '.join(others)}: {last_line(result.stderr)}",
+            "run as root",
+            reason="firewall-failed",
+        )
+    session.note(f"this host is cut off from {', '.join(others)} for {_SPLIT_SECONDS} s")
+
+
+def _kill(session: Session, option: str, names: list[str]) -> None:
+    from hashell.client.cluster_source import LiveSource, find_source
+    from hashell.client.hosts import chosen_hosts
+    from hashell.stack.supervisor.process_cleanup import marked_processes
+
+    host = chosen_hosts(session.environ(), names)[0] if names else None
+    source = find_source(session.base_environ())
+    settings = host.settings if host is not None else source.settings if isinstance(source, LiveSource) else None
+    if settings is None:
+        raise failed("a CIB file has no daemons", "crash_test needs a running cluster", reason="live-cluster-required")
+    if host is not None and not host.local:
+        raise failed(
+            f"{host.name} is not the local host", f"run crash_test there: ssh {host.name}", reason="local-node-required"
+        )
+    marker = settings.ipc_prefix.removesuffix("-")
+    everybody = marked_processes(marker) if settings.embedded else [int(p) for p in os.listdir("/proc") if p.isdigit()]
+    wanted = tuple(name[:15] for name in _DAEMONS[option])
+    found = [pid for pid in everybody if _process_name(pid) in wanted]
+    if not found:
+        raise failed(
+            f"no process of {', '.join(_DAEMONS[option])} runs here", "cluster status", reason="cluster-not-running"
+        )
+    killed = " ".join(f"{_process_name(pid) or option[7:]} ({pid})" for pid in found)
+    for pid in found:
+        os.kill(pid, signal.SIGKILL)
+    session.note(f"killed {killed} on {settings.name or 'this node'}")
+
+
+def _process_name(pid: int) -> str:
+    try:
+        return Path(f"/proc/{pid}/comm").read_text().strip()
+    except OSError:
+        return ""
+
+
+def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -> ExitCode:
+    """Print each state change until the cluster has recovered, watching for at least `least` seconds."""
+    began = time.monotonic()
+    seen = ""
+    calm = 0
+    while time.monotonic() - began < _SECONDS:
+        state, well = _check_recovery(session, before)
+        if state != seen:
+            seen = state
+            session.note(f"{time.monotonic() - began:5.1f} s  {state}")
+        calm = calm + 1 if well else 0
+        if calm >= 10 and time.monotonic() - began > least:
+            session.out(f"recovered after at most {time.monotonic() - began:.0f} s")
+            return ExitCode.OK
+        time.sleep(0.3)
+    session.out(f"not recovered after {_SECONDS:.0f} s: {seen}")
+    return ExitCode.ERROR
+
+
+def _check_recovery(session: Session, before: dict[str, tuple[str, ...]]) -> tuple[str, bool]:
+    look: Callable[[], Board] = lambda: session.board()  # noqa: E731
+    try:
+        board = look()
+    except HashellError as error:
+        session.end_line()
+        return error.diagnostics[0].text(), False
+    bad = [f"{n.name} {n.state}" for n in board.nodes if not n.healthy]
+    running = {r.key for r in board.resources if r.nodes}
+    stopped = [key for key in before if key not in running]
+    state = "; ".join(
+        filter(
+            None,
+            (
+                f"DC {board.dc or 'none'}",
+                ", ".join(bad) or "all nodes online",
+                f"stopped: {', '.join(stopped)}" if stopped else "",
+            ),
+        )
+    )
+    return state, bool(board.dc) and not bad and not stopped

@@ -1,0 +1,41 @@
+"""Handler of `cluster install-tools`."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+from hashell.client.diagnostics import failed
+from hashell.ra import tool_launchers
+from hashell.shell.command_options import Arguments
+from hashell.shell.session import Session
+
+
+def install_tools(session: Session, words: Arguments) -> None:
+    """Install or remove the launchers of cibadmin and the other tools on this host."""
+    remove = words.has("--remove")
+    directory = tool_launchers.SBIN
+    before = _read_tools(directory)
+    try:
+        changed = tool_launchers.remove(directory) if remove else tool_launchers.install(sys.executable, directory)
+    except OSError as error:
+        raise failed(
+            f"cannot write to {directory}: {error.strerror}",
+            "run it as root, with /usr writable",
+            reason="cannot-write",
+        ) from None
+    finally:
+        if _read_tools(directory) != before:
+            session.connection.count_change()
+    session.out(f"{'removed from' if remove else 'installed in'} {directory}: {' '.join(changed) or 'nothing'}")
+    if kept := [name for name in tool_launchers.NAMES if name not in changed and (directory / name).exists()]:
+        session.note(f"left unchanged, because this command did not install them: {' '.join(kept)}")
+
+
+def _read_tools(directory: Path) -> dict[str, bytes]:
+    contents = {}
+    for name in tool_launchers.NAMES:
+        with suppress(OSError):
+            contents[name] = (directory / name).read_bytes()
+    return contents

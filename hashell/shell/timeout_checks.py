@@ -1,0 +1,30 @@
+"""The check of fencing and ticket timeouts, for the shell commands that report or change them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from hashell.client.cluster_source import LiveSource
+from hashell.client.timeout_checks import TimingReport, check_timing
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.timing_checks import TimingSettings, read_settings
+from hashell.shell.session import Session
+
+
+def check_cluster_timing(session: Session) -> TimingReport | None:
+    """Check the running cluster's fencing and ticket timeouts for unsafe combinations.
+
+    Return None for a CIB file, or if none of the cluster's decisions relies on a timeout.
+    """
+    source, settings = session.cluster().source, read_settings(CibQuery(session.cib().root))
+    if not isinstance(source, LiveSource) or settings == TimingSettings():
+        return None
+    return session.run(check_timing(source.settings, settings))
+
+
+def warn_of_unsafe_timing(session: Session) -> None:
+    """Warn of unsafe fencing and ticket timeouts, after a timeout outside the CIB has changed."""
+    with suppress(HashellError):  # a voter has no CIB
+        if report := check_cluster_timing(session):
+            session.tell(*report.hazards)

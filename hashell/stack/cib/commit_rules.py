@@ -1,0 +1,150 @@
+"""Rules for deciding when enough nodes of a partition have stored a CIB change to commit it. No I/O.
+
+docs/internals/commits.md gives the argument for these rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from hashell.stack.cib.admin_epoch_term import LEAD
+from hashell.stack.cib.replication_receipts import Receipt
+
+
+class Verdict(Enum):
+    """The decision on an unacknowledged CIB change, such as to commit it, keep waiting or fail it."""
+
+    WAIT = auto()
+    RAISE_TERM = auto()
+    COMMITTED = auto()
+    PROVISIONAL = auto()  #: made without quorum, so a merge may discard it
+    NOT_STORED = auto()
+
+
+@dataclass(slots=True)
+class Partition:
+    """Membership and quorum. Node counts leave out voters, which hold no CIB."""
+
+    members: tuple[str, ...] = ()  #: nodes whose CIB manager is in the group
+    configured: int = 0  #: nodes in corosync.conf
+    reachable: int = 0  #: nodes in the Totem membership
+    is_quorate: bool = False
+    is_settled: bool = False  #: the group and the quorum service, which report separately, have had time to agree
+    ran_alone: bool = False  #: it had quorum without a majority of the nodes, and has only grown since
+    base_term: int = 0  #: the local term before the increments of this membership
+
+    @property
+    def majority(self) -> int:
+        return max(self.configured, len(self.members)) // 2 + 1
+
+    @property
+    def has_majority(self) -> bool:
+        return len(self.members) >= self.majority
+
+    @property
+    def is_complete(self) -> bool:
+        return len(self.members) >= self.configured
+
+    @property
+    def has_authority(self) -> bool:
+        """Whether this partition may raise `admin_epoch`, so that its CIB wins when partitions merge."""
+        return self.is_quorate and (self.has_majority or self.ran_alone)
+
+
+@dataclass(frozen=True, slots=True)
+class Tally:
+    """The members' reports of their stored CIBs, used to decide whether a change is committed.
+
+    `own` is the report of the requesting node.
+    """
+
+    partition: Partition
+    own: Receipt
+    receipts: Mapping[str, Receipt]
+
+    @property
+    def matching(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.fingerprint == self.own.fingerprint]
+
+    @property
+    def legacy(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.is_legacy]
+
+    @property
+    def differing(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.fingerprint not in ("", self.own.fingerprint)]
+
+    @property
+    def stored(self) -> int:
+        return sum(each.is_stored for each in self.matching)
+
+    @property
+    def needed(self) -> int:
+        """The number of nodes that must store a change."""
+        if self.partition.ran_alone:  # nodes that are still joining were not needed before either
+            return min(self.partition.majority, len(self.partition.members) - len(self.differing))
+        return self.partition.majority
+
+    @property
+    def capable(self) -> int:
+        """The number of members that can confirm storing a CIB with a raised `admin_epoch`.
+
+        Only nodes known to run Pacemaker or an older hashell release are excluded.
+        """
+        return len(self.partition.members) - len(self.legacy)
+
+    @property
+    def lead(self) -> int:
+        """The amount by which the CIB's `admin_epoch` has risen during the current membership."""
+        return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
+
+    @property
+    def is_outranked(self) -> bool:
+        """Whether a member has a different CIB with a higher version, which will replace the local one."""
+        version = self.own.version
+        return any(each.version > version for each in self.differing) or any(
+            each.version[:2] > version[:2] for each in self.legacy
+        )
+
+    def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
+        """Decide whether a CIB change is committed, has failed, must wait or needs a higher `admin_epoch`.
+
+        `term` is the `admin_epoch` at the time of the change. `waits_for_all` means that slow members still have time
+        to answer.
+        """
+        partition = self.partition
+        if not partition.has_authority:
+            return self._judge_without_authority(needs_disk=needs_disk)
+        holders = self.stored if needs_disk else len(self.matching)
+        required = min(self.needed, self.capable)
+        if holders == self.capable and (partition.is_complete or self.lead >= LEAD) and not self.is_outranked:
+            return Verdict.COMMITTED
+        if holders >= required and self.capable < self.needed:
+            return Verdict.COMMITTED
+        # A member that lacks the change may still apply an increment that the change overtook, so two must follow.
+        is_covered = self.lead >= LEAD and self.own.version.admin_epoch >= term + LEAD
+        if holders >= required and is_covered and not self.is_outranked:
+            return Verdict.COMMITTED
+        failed = sum(bool(each.error) for each in self.matching)
+        is_answered = holders + (failed if needs_disk else 0) + len(self.differing) == self.capable
+        if waits_for_all and not is_answered:
+            return Verdict.WAIT
+        if self.capable - failed < required:
+            return Verdict.NOT_STORED
+        return Verdict.RAISE_TERM if self.stored >= self.needed and not self.is_outranked else Verdict.WAIT
+
+    def _judge_without_authority(self, *, needs_disk: bool) -> Verdict:
+        if needs_disk and not self.own.is_stored:
+            return Verdict.NOT_STORED if self.own.error else Verdict.WAIT
+        return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
+
+    def judge_departure(self) -> Verdict:
+        """Decide whether `admin_epoch` must rise further for this CIB to win over that of a departed node."""
+        # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
+        wanted = LEAD if self.partition.has_majority else LEAD - 1
+        if self.lead >= wanted or self.capable < self.needed:
+            return Verdict.COMMITTED
+        has_joined = all(each.version == self.own.version for each in self.matching) and not self.is_outranked
+        return Verdict.RAISE_TERM if has_joined and self.stored >= self.needed else Verdict.WAIT

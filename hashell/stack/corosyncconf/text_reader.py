@@ -1,0 +1,130 @@
+"""The text of a corosync.conf: its sections with their lines, its nodes and its links.
+
+Paths are those of corosync.conf, sections and key joined by dots: `totem.token`, `quorum.device.net.host`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from ipaddress import ip_address
+
+from hashell.stack.corosyncconf.line_syntax import Kind, read_line
+
+MAX_LINKS = 8
+
+
+@dataclass
+class Section:
+    """One section: its path, the lines of its braces (from 0), and its keys with their lines."""
+
+    path: str
+    start: int
+    end: int = 0
+    keys: dict[str, tuple[str, int]] = field(default_factory=dict)
+
+
+class CorosyncText:
+    """Read access by path to the text of a syntactically valid corosync.conf."""
+
+    def __init__(self, text: str) -> None:
+        self.lines = text.rstrip("\n").split("\n")
+
+    def __str__(self) -> str:
+        return "\n".join(self.lines) + "\n"
+
+    def sections(self) -> list[Section]:
+        """Return all sections in file order."""
+        found: list[Section] = []
+        open_: list[Section] = []
+        for number, raw in enumerate(self.lines):
+            kind, name, value = read_line(raw)
+            if kind is Kind.SECTION:
+                path = ".".join([*(s.path for s in open_[-1:]), name])
+                open_.append(Section(path, number))
+                found.append(open_[-1])
+            elif kind is Kind.END and open_:
+                open_.pop().end = number
+            elif kind is Kind.VALUE and open_:
+                open_[-1].keys[name] = (value, number)
+        return found
+
+    def of(self, path: str) -> list[Section]:
+        return [s for s in self.sections() if s.path == path]
+
+    def get(self, path: str) -> list[str]:
+        """Return a key's value from each section that has it, or for a section path, its `key: value` pairs."""
+        section, _, key = path.rpartition(".")
+        found = [s.keys[key][0] for s in self.of(section) if key in s.keys]
+        return found or [f"{k}: {v}" for s in self.of(path) for k, (v, _) in s.keys.items()]
+
+    def value(self, path: str, default: str = "") -> str:
+        """Return the first value at `path`, or `default`."""
+        return next(iter(self.get(path)), default)
+
+    @property
+    def cluster(self) -> str:
+        """The name of the cluster."""
+        return self.value("totem.cluster_name")
+
+    def nodes(self) -> list[dict[str, str]]:
+        """Return the keys and values of each node in the nodelist."""
+        return [{k: v for k, (v, _) in s.keys.items()} for s in self.of("nodelist.node")]
+
+    def names(self) -> list[str]:
+        return [n.get("name") or n.get("ring0_addr", "") for n in self.nodes()]
+
+    def voters(self) -> list[str]:
+        """Return the names of the nodes that only vote and run no resources."""
+        return [name for name, node in zip(self.names(), self.nodes()) if node.get("only_ring") == "yes"]
+
+    def links(self) -> dict[int, dict[str, str]]:
+        """Return each link's addresses by node name, keyed by link number."""
+        found: dict[int, dict[str, str]] = {}
+        for name, node in zip(self.names(), self.nodes()):
+            for number in range(MAX_LINKS):
+                if address := node.get(f"ring{number}_addr"):
+                    found.setdefault(number, {})[name] = address
+        return dict(sorted(found.items()))
+
+    def link_options(self, number: int) -> dict[str, str]:
+        section = self._interface(number)
+        return {} if section is None else {k: v for k, (v, _) in section.keys.items() if k != "linknumber"}
+
+    def _interface(self, number: int) -> Section | None:
+        return next(
+            (
+                s
+                for s in self.of("totem.interface")
+                if s.keys.get("linknumber", s.keys.get("ringnumber", ("0", 0)))[0] == str(number)
+            ),
+            None,
+        )
+
+    def shared_addresses(self) -> list[str]:
+        """Return the addresses that more than one link or node uses."""
+        listed = [address for of_link in self.links().values() for address in of_link.values()]
+        return [address for address in dict.fromkeys(listed) if listed.count(address) > 1]
+
+    def is_open(self) -> bool:
+        """Return whether the cluster accepts unauthenticated packets from its network."""
+        return is_open(*(self.value(f"totem.{key}") for key in ("transport", "secauth", "crypto_hash")))
+
+
+def is_open(transport: str, secauth: str, digest: str) -> bool:
+    """Return whether these totem settings accept unauthenticated packets. Pass "" for an unset value."""
+    if transport not in ("", "knet"):
+        return True
+    return digest == "none" if digest else secauth != "on"
+
+
+def parse_configured_cluster(conf: str) -> CorosyncText | None:
+    """Parse a corosync.conf, or return None if it has only loopback nodes, like a distribution's sample file."""
+    text = CorosyncText(conf)
+    return None if all(_is_loopback(node.get("ring0_addr", "")) for node in text.nodes()) else text
+
+
+def _is_loopback(address: str) -> bool:
+    try:
+        return ip_address(address).is_loopback
+    except ValueError:
+        return address in ("", "localhost")

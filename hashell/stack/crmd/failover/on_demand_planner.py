@@ -1,0 +1,118 @@
+"""Computes a failover plan on demand when a node is lost during a slow transition and no plan exists.
+
+A new transition must wait for the old one, and a database may take minutes to start. Resources that ran only on the
+lost node need not wait for that, so the DC computes a plan now and nodes run it on receipt. Like transition actions,
+such a plan comes from the current DC and needs no CIB version check.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.cib.document import move_to_new_document
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import InvokeScheduler
+from hashell.stack.crmd.failover.planner import TASK
+from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts
+from hashell.stack.crmd.failover.runner import FailoverRunner
+from hashell.stack.crmd.failover.scheduler_input import (
+    MAX_HISTORIES,
+    count_histories,
+    find_exclusive_resources,
+    find_unsafe_starts,
+    is_worth_planning,
+    simulate_node_loss,
+)
+from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.transition.engine import TransitionEngine
+from hashell.stack.crmd.transition.graph import GraphError, unpack
+from hashell.stack.effects import SetTimer
+
+BELATED_TIMER = "belated"
+# Seconds to let the transition finish first, as most do. Our scheduler run would delay the next transition.
+_PLANNING_DELAY = 0.05
+# Seconds before retrying a busy scheduler.
+_RETRY_DELAY = 0.5
+_ASKER = "belated"
+
+
+@dataclass(frozen=True, slots=True)
+class _PlanRequest:
+    reference: str
+    lost: int
+    basis: Basis
+    running: frozenset[str]  # resources that ran only on the lost node
+    barred: set[tuple[str, str]]
+
+
+class LatePlanner:
+    """Computes a failover plan on the DC when a node is lost during a transition."""
+
+    def __init__(self, context: Context, te: TransitionEngine, standing: FailoverRunner) -> None:
+        self.ctx = context
+        self.te = te
+        self.standing = standing
+        self._asked: _PlanRequest | None = None
+
+    def look(self) -> None:
+        """Restart on-demand failover planning after a membership or configuration change, if a node is lost."""
+        self._asked = None
+        if self._find_lost_node() is not None:
+            self.ctx.emit(SetTimer(BELATED_TIMER, _PLANNING_DELAY))
+
+    def _find_lost_node(self) -> int | None:
+        """Return the id of a lost node whose recovery waits only for the current transition, or None."""
+        waits = self.ctx.state is State.TE and not self.te.graph.complete
+        lost = self.standing.unserved
+        may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.counted_silent
+        return lost if waits and may else None
+
+    def due(self) -> None:
+        """Start planning if the transition is still running when the timer expires."""
+        if self._find_lost_node() is not None:
+            self.ctx.cib("cib_query", None, None, 0, self._read)
+
+    def _read(self, rc: int, root: etree._Element | None) -> None:
+        lost = self._find_lost_node()
+        if rc or root is None or lost is None or count_histories(root) > MAX_HISTORIES:
+            return
+        self.ctx.questions.learn(root)
+        cib = move_to_new_document(root)
+        running = find_exclusive_resources(cib).get(lost, frozenset())
+        question = simulate_node_loss(cib, lost, self.ctx.node_id)
+        self.ctx.questions.ease(question, {lost})
+        if running and is_worth_planning(question):
+            reference = self.ctx.reference("pe_calc", _ASKER)
+            barred = find_unsafe_starts(cib, self.te.graph.pending()) | self.standing.expected.barred()
+            self._asked = _PlanRequest(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
+            self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
+
+    def answered(self, reference: str, element: etree._Element | None) -> bool:
+        """Broadcast a plan from the scheduler's reply; return False if the reply is not for this planner."""
+        asked = self._asked
+        if asked is None or reference != asked.reference:
+            return reference.startswith(f"pe_calc-{_ASKER}-")
+        self._asked = None
+        if (
+            element is None
+            or self._find_lost_node() != asked.lost
+            or Basis.of(self.ctx.peers, reference) != asked.basis
+        ):
+            self.ctx.emit(SetTimer(BELATED_TIMER, _RETRY_DELAY))
+            return True
+        try:
+            graph = unpack(element)
+        except GraphError as error:
+            self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
+            return True
+        busy = {action.resource_id for action in self.te.graph.pending()}
+        if orders := extract_planned_starts(graph, asked.running - busy, asked.barred):
+            losses = {asked.lost: Plan(orders)}
+            sent = FailoverPlans(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
+            self.standing.presume_started(
+                FailoverPlans.read(sent)
+            )  # the scheduler may run before the broadcast returns
+            self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
+        return True

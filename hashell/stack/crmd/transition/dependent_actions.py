@@ -1,0 +1,107 @@
+"""Finding the actions that depend on a stopping resource, by means of a second scheduler run. Pure.
+
+The real transition treats that resource as running until its result arrives, because a scheduled stop would delay all
+starts of its clone on every node. The second input shows it permanently stopped, and pins the other resources to their
+placement in the first run. Actions missing from the second graph depend on it through some constraint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+
+from lxml import etree
+
+from hashell.model.cib.document import copy_tree
+from hashell.model.lease_policy.dependency_chains import Chains
+from hashell.model.lease_policy.early_failover import rewrite_as_succeeded
+from hashell.model.lease_policy.pending_stops import add_location_constraint
+from hashell.model.operation.history import was_active, was_promoted
+from hashell.model.operation.in_flight_operations import UnfinishedOperation, find_unfinished_operations
+from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.ids import base_name
+from hashell.stack.crmd.transition.graph import Action, Transition
+
+Place = tuple[str, str]  # a node name and a resource's history id
+_BEGINS = ("start", "migrate_from")
+# Dependencies that chains do not show: remote nodes, guests, containers and constraints on clone instances.
+_HIDDEN_TIES = etree.XPath(
+    "boolean(resources//*[@type='remote' or self::nvpair[@name='remote-node' or @name='container']]"
+    " | constraints/*[self::rsc_order or self::rsc_colocation]/descendant-or-self::*/@*[contains(., ':')])"
+)
+
+
+def find_possible_dependents(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
+    """Return the actions of a transition that may depend on the given stopping resources.
+
+    A second scheduler run then decides which really do. Resources that no constraint relates are excluded, because load
+    balancing alone could move them in that run. If relations cannot be determined, all other location and role changes
+    are returned.
+    """
+    changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
+    configuration = question.find("configuration")
+    if configuration is None or not changes or _HIDDEN_TIES(configuration):
+        return changes
+    chains = Chains(configuration, loosely=True)
+    grounds = [chains.named(base_name(resource)) for _, resource in going]
+    tied = chains.tied_to(id for ids in grounds for id in ids)
+
+    def is_free(action: Action) -> bool:
+        ids = chains.named(base_name(action.resource_id))
+        return bool(ids) and not action.router and tied.isdisjoint(ids)
+
+    return [action for action in changes if not (all(grounds) and is_free(action))]
+
+
+def build_input_without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
+    """Return a copy of the scheduler input that shows the given resources as permanently stopped or demoted.
+
+    A promotion or migration in progress is treated as never completing.
+    """
+    cib = copy_tree(question)
+    over = [one for one in find_unfinished_operations(cib) if (one.node, one.resource) in going]
+    for one in over:
+        rewrite_as_succeeded(one.history, "demote" if one.is_role_change else "stop")
+    nodes = [state.get("uname", "") for state in cib.iterfind("status/node_state")]
+    for one in over:
+        others = set(_other_places(cib, graph, one)) - {one.node}
+        for node in (node for node in nodes if node not in others):
+            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.is_role_change)
+    for action in graph.actions.values():
+        if action.is_change and action.task in (*_BEGINS, "promote"):
+            _locate(cib, (action.node, action.resource_id), "INFINITY", promoted=action.task == "promote")
+    return cib
+
+
+def find_missing_actions(second: Transition, changes: Iterable[Action]) -> list[Action]:
+    """Return those of the given actions that have no equivalent in another scheduler run's transition."""
+    sound = {_action_identity(action) for action in second.actions.values() if action.is_change}
+    return [action for action in changes if _action_identity(action) not in sound]
+
+
+def _action_identity(action: Action) -> tuple[str, str, str]:
+    """Return a value that identifies the same action in different scheduler runs.
+
+    The operation key is unsuitable, because anonymous clone instances are renumbered.
+    """
+    return action.node, action.resource_id, action.task
+
+
+def _other_places(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
+    """Yield the nodes where the resource of an unfinished operation is active or scheduled to start.
+
+    For an unfinished promote or demote, yield the nodes where it is or will be promoted.
+    """
+    has_role, gives_role = (was_promoted, ("promote",)) if one.is_role_change else (was_active, _BEGINS)
+    for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(one.resource)}]"):
+        if has_role(history):
+            yield next(history.iterancestors("node_state")).get("uname", "")
+    for action in graph.actions.values():
+        if action.resource_id == one.resource and action.task in gives_role:
+            yield action.node
+
+
+def _locate(cib: etree._Element, place: Place, score: str, *, promoted: bool) -> None:
+    for constraints in cib.iterfind("configuration/constraints"):
+        add_location_constraint(
+            constraints, f"cross-check.{len(constraints)}", place[1], place[0], score, promoted=promoted
+        )

@@ -1,0 +1,108 @@
+"""Preventing a promotion while another node may have the promoted role.
+
+Like Pacemaker's, the scheduler makes only starts wait for unknown state. It would promote beside the primary of a node
+that has not joined, or whose controller lost its history in a restart. See docs/reference/daemons.md 3.9.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.lease_policy.dependency_chains import find_reachable
+from hashell.model.lease_policy.unclean_nodes import is_joining
+from hashell.model.operation.history import may_be_promoted, was_active
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
+from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
+
+
+@dataclass(frozen=True)
+class PendingNode:
+    """A cluster member that has not yet joined the DC, with the resources known not to be promoted on it."""
+
+    name: str
+    harmless: frozenset[str]
+    member_since: int  #: epoch seconds, from which the scheduler counts `node-pending-timeout`
+
+
+def find_pending_nodes(cib: etree._Element) -> list[PendingNode]:
+    """Return the pending nodes in a scheduler input."""
+    found = []
+    for state in filter(is_joining, cib.iterfind("status/node_state")):
+        histories = state.findall("lrm/lrm_resources/lrm_resource")
+        hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
+        known = {base_name(each.get("id", "")) for each in histories if not hosts}
+        known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
+        found.append(PendingNode(state.get("uname", ""), frozenset(known), integer_of(state, "in_ccm")))
+    return found
+
+
+def unsafe_promotions(graph: Transition, waiting: list[PendingNode]) -> list[Action]:
+    """Return the promotions that must wait for the pending nodes, ignoring nodes that the graph fences first."""
+    fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
+    staying = [node for node in waiting if node.name not in fenced]
+    promotions = filter(_promotes, graph.actions.values()) if staying else ()
+    return [a for a in promotions if any(base_name(a.resource_id) not in node.harmless for node in staying)]
+
+
+def probe_first(graph: Transition) -> None:
+    """Order each promotion after the probes of its resource.
+
+    Probes on unconnected remote nodes are exempt, because those may never connect. The probes of their connections and
+    containers are included.
+    """
+    promotions = [s for s in graph.synapses if any(map(_promotes, s.actions))]
+    if not promotions:
+        return
+    connections = [action for action in graph.actions.values() if action.connects]
+    unreached = {action.resource_id.lower() for action in connections}
+    probes = [a for a in graph.actions.values() if a.is_probe and a.node.lower() not in unreached]
+    carriers = {name for action in connections for name in (action.resource_id, action.attributes.get(CONTAINER))}
+    followers = graph.followers() if probes else {}
+    for synapse in promotions:
+        promotion = synapse.actions[0]
+        wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
+        _add_inputs(synapse, wanted, followers)
+
+
+def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
+    """Order each promotion after the fencing of unjoined nodes on which the resource may still be promoted.
+
+    The scheduler does so only for resources with `requires=fencing`.
+    """
+    fencings = {action.node: action.id for action in graph.actions.values() if action.removes_node} if waiting else {}
+    if not fencings:
+        return
+    followers = graph.followers()
+    for synapse in (s for s in graph.synapses if any(map(_promotes, s.actions))):
+        resource = base_name(synapse.actions[0].resource_id)
+        wanted = [fencings[node.name] for node in waiting if node.name in fencings and resource not in node.harmless]
+        _add_inputs(synapse, wanted, followers)
+
+
+def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
+    """Make a transition graph synapse wait for more actions, skipping any that would create a cycle.
+
+    The new edges are also added to the `followers` index.
+    """
+    own = synapse.actions[0].id
+    later = find_reachable([own], followers) if wanted else set()
+    for number in (number for number in wanted if number not in later and number not in synapse.inputs):
+        synapse.inputs += (number,)
+        followers.setdefault(number, []).append(own)
+
+
+def _promotes(action: Action) -> bool:
+    return action.is_change and action.task == "promote"
+
+
+def _may_find(probe: Action, promotion: Action) -> bool:
+    """Return whether the probe could reveal another promoted instance of the resource being promoted.
+
+    In a bundle or guest node, any probe on a cluster node could, because the graph does not name the container.
+    """
+    in_container = bool(promotion.router) and not probe.router
+    return in_container or base_name(probe.resource_id) == base_name(promotion.resource_id)

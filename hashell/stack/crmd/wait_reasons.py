@@ -1,0 +1,99 @@
+"""Reports which events the DC is waiting for. A DC that is not idle can always name one, with a deadline.
+
+The list is derived on request from running timers and unanswered requests, so it cannot become stale. It is not stored
+in the CIB, because every write would invalidate the precomputed failover plans.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
+from hashell.model.lease_policy.dependency_chains import find_reachable
+from hashell.model.values.ids import base_name
+from hashell.stack.crmd.context import Context, Period
+from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
+from hashell.stack.crmd.scheduler.invocation import Scheduling
+from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.transition.engine import ACTION_TIMER, TransitionEngine
+from hashell.stack.crmd.transition.graph import Action, Completion, Transition
+
+#: Seconds after which a wait for a local daemon is reported as a problem.
+_DAEMON_TIMEOUT = 60.0
+_BUSY_STATES = (State.INT, State.FIN, State.PE, State.TE)
+
+
+def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> Iterator[Wait]:
+    """Yield a record of each event that the DC is waiting for, or nothing if this node is not the DC."""
+    if ctx.is_dc:
+        yield from _pipeline_waits(ctx, scheduling)
+        yield from _action_waits(ctx, te.graph)
+        yield from _interlock_waits(ctx, te)
+
+
+def check_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> None:
+    """Raise AssertionError if the DC has work outstanding but cannot name an event that it is waiting for."""
+    if ctx.state in _BUSY_STATES:
+        waits = list_waits(ctx, te, scheduling)
+        explained = any(wait.reason != WaitReason.PENDING_NODE or wait.resources for wait in waits)
+        assert explained, f"the DC is in {ctx.state} without waiting for anything"
+
+
+def redact(wait: Wait, peers: PeerTable) -> Wait:
+    """Remove resource and remote node names from a report of what the DC is waiting for, as ACLs may hide them."""
+    return replace(wait, operation="", resources=(), nodes=tuple(name for name in wait.nodes if peers.get(name)))
+
+
+def _make_wait(ctx: Context, reason: WaitReason, expiry: Expiry, period: Period, nodes: Iterable[str] = ()) -> Wait:
+    return Wait(reason, expiry, ctx.now - period.since, period.deadline - ctx.now, tuple(nodes), blocks_all=True)
+
+
+def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
+    """Yield the events that the DC awaits before it can compute a transition, such as node joins."""
+    if ctx.held:
+        period = Period(ctx.held_since, ctx.held_since + _DAEMON_TIMEOUT)
+        yield _make_wait(ctx, WaitReason.MEMBERSHIP, Expiry.ALERT, period)
+    for name, expiry in (("integration", Expiry.PROCEED), ("finalization", Expiry.RETRY)):
+        if timer := ctx.timers.get(name):
+            peers = ctx.peers.active()
+            nodes = [peer.name for peer in peers if peer.phase in (JoinPhase.WELCOMED, JoinPhase.FINALIZED)]
+            yield _make_wait(ctx, WaitReason.JOIN, expiry, timer, nodes)
+    if ctx.state in _BUSY_STATES and (timer := ctx.timers.get("transition-delay")):
+        yield _make_wait(ctx, WaitReason.TRANSITION_DELAY, Expiry.PROCEED, timer)
+    if (delay := scheduling.current_delay()) and (since := scheduling.requested_at) is not None:
+        if delay.deadline is None:
+            yield _make_wait(ctx, delay.reason, Expiry.ALERT, Period(since, since + _DAEMON_TIMEOUT))
+        else:
+            yield _make_wait(ctx, delay.reason, Expiry.PROCEED, Period(since, delay.deadline), delay.nodes)
+    elif ctx.state is State.PE and scheduling.te.graph.complete and (timer := ctx.timers.get("shutdown-escalation")):
+        yield _make_wait(ctx, WaitReason.SHUTDOWN_REQUEST, Expiry.PROCEED, timer, [ctx.name])
+
+
+def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:
+    """Yield a record of each action that the DC has sent and whose result it is still waiting for."""
+    superseded = graph.completion is not Completion.DONE
+    for action in () if graph.complete else graph.pending():
+        if action.task == "stonith":
+            period = Period(action.asked_at, action.asked_at + graph.stonith_timeout)
+            yield replace(_make_wait(ctx, WaitReason.FENCING, Expiry.ALERT, period, [action.node]), blocks_all=False)
+        elif timer := ctx.timers.get(f"{ACTION_TIMER}{action.id}"):
+            wait = _make_wait(ctx, WaitReason.ACTION, Expiry.FAIL, timer, [action.node])
+            yield replace(wait, operation=action.key, blocks_all=superseded and action.id not in graph.unawaited)
+
+
+def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
+    """Yield a record of each unfinished operation or unjoined node that the DC awaits, and what it delays."""
+    for hold in te.holds.current:
+        resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
+        peer = ctx.peers.get(hold.node)
+        # The scheduler itself omits the starts that a node without a controller blocks.
+        if resources or (hold.reason is WaitReason.PENDING_NODE and peer and peer.member and not peer.online):
+            wait = _make_wait(ctx, hold.reason, hold.expiry, hold.period, [hold.node])
+            yield replace(wait, operation=hold.operation, resources=resources, blocks_all=False)
+
+
+def _delayed_resources(graph: Transition, held: Iterable[Action]) -> tuple[str, ...]:
+    """Return the resources of the held actions and of the actions ordered after them."""
+    delayed = (graph.actions[id] for id in find_reachable((action.id for action in held), graph.followers()))
+    return tuple(sorted({base_name(action.resource_id) for action in delayed if action.resource_id}))

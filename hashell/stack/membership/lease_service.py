@@ -1,0 +1,244 @@
+"""Connects the fencing lease protocol to this host's kernel filter, network interfaces, clocks and cmap keys."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+from hashell.model.timing import compute_report_delay
+from hashell.stack.effects import Effect
+from hashell.stack.lease.blocked_addresses import BlockedAddresses
+from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time
+from hashell.stack.lease.core import Lease
+from hashell.stack.lease.filter import OPEN, Filter, check_clock, pin_directory
+from hashell.stack.lease.filter_cleanup import remove_if_unused
+from hashell.stack.lease.interface_watcher import InterfaceWatcher
+from hashell.stack.membership.lease_terms.core import KEYS, RingLease
+from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
+from hashell.stack.wire.corosync.cmap import CmapType
+
+TICK = 0.1
+WANTED = "lease.wanted"  # cmap key: the resource manager requests leases
+ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources without quorum
+LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
+FENCED = "lease.fenced"  # cmap key: the other nodes consider this node fenced
+_RELEASE_TIMEOUT = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
+_MIN_NODES = 3
+_MOVING = 10.0  # seconds after which an unclaimed address no longer counts as moving to another node
+
+log = logging.getLogger("membership")
+
+
+def find_quorum_obstacle(votes: VoteConfig | None, nodes: int) -> str:
+    """Return why the quorum settings rule out fencing leases, or "" if they allow them.
+
+    Leases block every partition without a majority of the nodes, so such a partition must never be quorate.
+    """
+    if votes is None:
+        return "the cluster has no quorum provider"
+    if nodes < _MIN_NODES:
+        return f"a lease needs {_MIN_NODES} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
+    for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
+        if getattr(votes, name):
+            return f"with {name}, half of the nodes or fewer may have quorum"
+    return "with a quorum device, half of the nodes or fewer may have quorum" if votes.device else ""
+
+
+class LeaseHolder:
+    """The RingHost service that maintains this node's fencing lease and publishes its state in cmap.
+
+    It has no clients, and receives effects before the other services.
+    """
+
+    effects: tuple[type[Effect], ...] = RingLease.effects
+
+    def __init__(self, host: RingHost) -> None:
+        self.host = host
+        self._filter: Filter | None = None
+        self._cards: InterfaceWatcher | None = None
+        self._failure = ""  #: why there is no filter
+        self._timer: asyncio.TimerHandle | None = None
+        self._seen = (-1, -1)  # the filter's address change count and epoch at the last poll
+        self._old: list[str] = []  # addresses started before this node was last excluded from the membership
+        self._stale: list[str] = []  # the subset that is reported as blocked
+        self._muteness = BlockedAddresses()
+        self._elsewhere: dict[str, float] = {}  # when each address was last seen on another node
+        config = host.node.config.totem
+        self._timing = host.node.timing
+        lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.with_lease_timing().bridge))
+        self.ring = RingLease(host.node, lease, self, host.perform, os.getpid())
+
+    # -------------------------------------------------------------- lifecycle
+
+    async def start(self) -> None:
+        """Adopt the filter left by a previous daemon. A new filter is created only once leases are requested."""
+        if self.host.settings.embedded:
+            self._failure = "an embedded node has no network interfaces of its own"
+        else:
+            self._open(Filter.find)
+        self.host.after_token = self.ring.after_packet
+        self.host.every_beat = self._beat
+        self.host.before_goodbye = self._release
+        self._tick()
+
+    def _open(self, get: Callable[[Path], Filter | None]) -> None:
+        """Open or create the kernel's lease filter, and record any error as the reason why this node has no lease."""
+        try:
+            check_clock()
+            self._filter = found = get(pin_directory())
+            if found is None:
+                return
+            if found.deadline != OPEN:
+                # The previous daemon did not release its lease, so other nodes may rely on its addresses being blocked.
+                self.ring.lease.closed = True
+                found.next_epoch()
+                found.deadline = 0
+            self._cards = InterfaceWatcher(found, self.host.settings.address_dir)
+        except OSError as error:
+            self._failure = f"cannot set up the lease filter in this kernel: {error.strerror or error}"
+
+    async def close(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        if self._cards:
+            await self._cards.close()
+            self._cards = None
+        found, self._filter = self._filter, None
+        if found is not None:
+            if found.deadline == OPEN:
+                for address in filter(found.is_blocked, found.addresses()):
+                    found.drop_address(address)  # nothing would unblock it if the user configured it manually
+            with contextlib.suppress(OSError):
+                await asyncio.to_thread(remove_if_unused, found)
+
+    async def _release(self) -> None:
+        """Release the lease before leaving the ring, so that virtual IPs survive a cluster stop in maintenance mode.
+
+        The addresses stay usable only if all members learn of the release in time; otherwise they are blocked.
+        Addresses still active outside maintenance mode are blocked too: their resource manager exited early, as it does
+        on learning that this node was fenced, and the other nodes rely on that fencing.
+        """
+        if self._timer:
+            self._timer.cancel()
+        self.ring.refusal = "the membership daemon is stopping"
+        end = self.host.now() + _RELEASE_TIMEOUT
+        abandoned = self.ring.wanted and self._filter is not None and bool(self._filter.started())
+        while not abandoned and self.ring.lease.closed and self.host.now() < end:
+            self.ring.tick(steady_time())
+            await asyncio.sleep(0.01)
+        self.ring.end()
+
+    # ------------------------------------------------------------------- gate
+
+    def until(self, end: float | None) -> None:
+        if self._filter is not None:
+            self._filter.deadline = OPEN if end is None else max(0, int(deadline_for(end) * 1e9))
+
+    def left_out(self) -> None:
+        if self._filter is not None:
+            self._filter.next_epoch()
+            self._look()
+            self._publish()
+
+    # ------------------------------------------------------------------ inputs
+
+    def effect(self, effect: Effect) -> None:
+        self.ring.effect(effect, steady_time())
+
+    def _beat(self) -> None:
+        node = self.host.node
+        if FENCED in node.cmap.values:
+            self.left_out()
+            self.host.perform(node.call(lambda: node.cmap.drop(FENCED)))
+        self.ring.beat()
+
+    def _tick(self) -> None:
+        self._timer = self.host.loop.call_later(TICK, self._tick)
+        node, ring = self.host.node, self.ring
+        config = node.config
+        ring.lease.nodes = tuple(sorted(config.totem.members))
+        ring.names = {each.nodeid: each.name for each in self.host.facts.nodes}
+        if (timing := node.timing) != self._timing:
+            self._timing = timing
+            ring.lease.silence = compute_report_delay(timing.with_lease_timing().bridge)
+        # A voter has no resource manager to request leases, but the other nodes get theirs only after it has announced
+        # its report delay.
+        voter = self.host.facts.local.only_ring
+        ring.wanted = voter or bool(node.cmap.number_of(WANTED))
+        ring.alone = bool(node.cmap.number_of(ALONE))
+        unfit = "this node only votes" if voter else find_quorum_obstacle(config.votes, len(config.totem.members))
+        if ring.wanted and not unfit and not self._failure and self._filter is None:
+            self._open(Filter.make)
+        if self._cards:
+            self._cards.check()
+        ring.refusal = unfit or self._failure or (self._cards.failure if self._cards else "")
+        ring.late = round(self.host.stalls.lateness.worst(self.host.now()), 2)
+        if self._cards and (listed := node.cmap.values.get(LISTED)):
+            self._cards.follow(tuple(str(listed.python()).split()))
+        if self._cards:
+            self._cards.compare(self._collect_peer_addresses())
+            ring.doubles = self._cards.doubles.addresses
+        self._look()
+        ring.tick(steady_time())
+        self._publish()
+
+    def _collect_peer_addresses(self) -> tuple[str, ...]:
+        """Return the virtual IPs that other nodes hold or held recently."""
+        now = self.host.now()
+        for terms in self.ring.lease.others.values():
+            self._elsewhere.update(dict.fromkeys(terms.addresses, now))
+        self._elsewhere = {each: when for each, when in self._elsewhere.items() if now - when < _MOVING}
+        return tuple(sorted(self._elsewhere))
+
+    def _look(self) -> None:
+        """Refresh the lists of started and blocked addresses from the kernel filter."""
+        found = self._filter
+        if found is not None and self._seen != (found.changes, found.epoch):
+            self._seen = found.changes, found.epoch
+            self._old = found.stale()
+            self.ring.addresses = tuple(found.started())
+        known, until = bool(self._stale), self.ring.lease.until()
+        leased, now = until is None or until > not_before_now(), self.host.now()
+        self._stale = (
+            self._muteness.addresses(self._old, self._cards.has, epoch=self._seen[1], leased=leased, now=now)
+            if self._cards
+            else []
+        )
+        if self._stale and not known:
+            log.warning(
+                "this node was excluded from the membership; traffic from %s stays blocked until the resource restarts",
+                ", ".join(self._stale),
+            )
+
+    def _publish(self) -> None:
+        """Publish the lease state in cmap.
+
+        `muted` means that a resource must be stopped. A node that only lacks a majority stays `held`, because its
+        traffic resumes when the majority returns.
+        """
+        lease, cmap = self.ring.lease, self.host.node.cmap
+        until = lease.until()
+        if until is None:
+            state, reason = "none", lease.obstacle
+        elif self._stale:
+            state = "muted"
+            reason = f"the node was excluded from the membership, and {self._stale[0]} has not been restarted since"
+        else:
+            state, reason = "held", ""
+            if until <= not_before_now():
+                reason = "silent until there is a majority"  # clients compare this text
+            elif mute := lease.missing():
+                reason = f"{self.ring.name_of(mute[0])} has not announced its lease terms yet"
+
+        def tell() -> None:
+            cmap.put_text(f"{KEYS}reason", reason)
+            cmap.put_text(f"{KEYS}stale", " ".join(self._stale))
+            cmap.put_number(f"{KEYS}ms", CmapType.U32, round(lease.length() * 1000))
+            cmap.put_text(f"{KEYS}state", state)
+
+        self.host.perform(self.host.node.call(tell))

@@ -1,0 +1,210 @@
+"""Per-device queues for fence agent runs, with concurrency limits, start delays and retries. Pure.
+
+At most `pcmk_action_limit` actions of a device run at once (docs/reference/daemons.md 5.1). The rest wait in order,
+with monitors last, because recovery waits for fencing. A monitor that blocks other actions is killed after a few
+seconds and rerun later. A start delay counts from the request and blocks only monitors.
+
+A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
+of the timeout has passed. The retry gets the remaining time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from hashell.model.agent_result_codes import ExecStatus
+from hashell.model.events import EventId
+from hashell.ra.agent import AgentId, AgentJob, FenceResult
+from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
+from hashell.stack.stonithd.device import Device
+
+RETRY_SECONDS = 1.0
+# Seconds for which a monitor may block other actions. Most finish by then, and some devices mishandle aborts.
+_MONITOR_GRACE = 3.0
+_RETRY_SHARE = 0.7
+_FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
+_TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
+
+Done = Callable[[FenceResult, float], list[Effect]]
+# Returns a substitute result if the action has become redundant, otherwise None.
+RedundancyCheck = Callable[[], FenceResult | None]
+
+
+@dataclass
+class Run:
+    """A queued or running fence agent call. `begun` is when its first attempt started, or None while queued."""
+
+    id: int
+    device: Device
+    action: str
+    target: str
+    nodeid: str
+    timeout: float
+    done: Done
+    needless: RedundancyCheck
+    tries: int = 0
+    begun: float | None = None
+    delayed: bool = False
+    yields: bool = False  # deferred in case a more urgent action arrives
+
+    @property
+    def is_monitor(self) -> bool:
+        """Whether this run is a device monitor."""
+        return self.action == "monitor"
+
+
+class RunQueue:
+    """The queued and active fence agent runs of all devices."""
+
+    def __init__(self) -> None:
+        self._next = 0
+        self._waiting: dict[str, list[Run]] = {}
+        self._active: dict[int, Run] = {}
+
+    def submit(
+        self,
+        device: Device,
+        action: str,
+        target: str,
+        *,
+        nodeid: str,
+        timeout: float,
+        delay: float,
+        now: float,
+        done: Done,
+        needless: RedundancyCheck = lambda: None,
+        yields: float = 0.0,
+    ) -> list[Effect]:
+        """Queue an action for a fence device.
+
+        The callback `done(result, now)` is called once when it finishes, and returns further effects. `yields` is a
+        delay in seconds that lets the device's other actions go first.
+        """
+        contended = self._is_contended(device)
+        self._next += 1
+        run = Run(
+            self._next, device, action, target, nodeid, timeout, done, needless, delayed=delay > 0, yields=yields > 0
+        )
+        self._waiting.setdefault(device.id, []).append(run)
+        effects: list[Effect] = [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
+        if run.delayed:
+            effects.append(LogLine("notice", f"{action} of {target} with {device.id} waits for {delay:g} s"))
+        effects += self._advance(device.id, now)
+        if not contended and self._is_contended(device):
+            looks = [r for r in self._active.values() if r.device.id == device.id and r.is_monitor]
+            effects += [SetTimer(f"look:{look.id}", _MONITOR_GRACE) for look in looks]
+        return effects
+
+    def _is_contended(self, device: Device) -> bool:
+        """Return whether an action other than a monitor is waiting because the device is at its concurrency limit."""
+        waiting = sum(not run.is_monitor for run in self._waiting.get(device.id, []))
+        return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
+
+    def _count_active(self, device_id: str) -> int:
+        return sum(run.device.id == device_id for run in self._active.values())
+
+    def interrupt_monitor(self, ident: int) -> list[Effect]:
+        """Kill a monitor that still blocks other actions after its grace period."""
+        run = self._active.get(ident)
+        if run is None or not self._is_contended(run.device):
+            return []
+        return [
+            LogLine("notice", f"interrupting the monitor of {run.device.id}: the device is needed for fencing"),
+            KillRun(ident),
+        ]
+
+    def _advance(self, device_id: str, now: float) -> list[Effect]:
+        effects: list[Effect] = []
+        while (run := self._next_of(device_id)) is not None:
+            self._waiting[device_id].remove(run)
+            self._active[run.id] = run
+            effects += self._try(run, now)
+        if not self._waiting.get(device_id):
+            self._waiting.pop(device_id, None)
+        return effects
+
+    def _next_of(self, device_id: str) -> Run | None:
+        """Return the next queued fence agent call that may start on a device now, or None."""
+        waiting = self._waiting.get(device_id, [])
+        run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_monitor, default=None)
+        if run is None:
+            return None
+        reserved = sum(r.delayed for r in waiting) if run.is_monitor else 0
+        return None if 0 <= run.device.limit <= self._count_active(device_id) + reserved else run
+
+    def _try(self, run: Run, now: float) -> list[Effect]:
+        if (result := run.needless()) is not None:
+            return self.finished(run.id, result, now)
+        if run.begun is None:
+            run.begun = now
+        run.tries += 1
+        left = max(1.0, run.timeout - (now - run.begun)) if run.timeout else 0.0
+        options = dict(run.device.options(run.action, run.target, run.nodeid))
+        agent = AgentId("stonith", "", run.device.agent)
+        return [RunAgent(run.id, AgentJob(agent, run.device.id, run.action, left, params=options))]
+
+    def timer(self, ident: int, now: float) -> list[Effect]:
+        """Resume a queued fence agent call whose delay has expired."""
+        if (active := self._active.get(ident)) is not None:
+            return self._try(active, now)
+        for device_id, queue in self._waiting.items():
+            for run in queue:
+                if run.id == ident:
+                    run.yields = run.delayed = False
+                    return self._advance(device_id, now)
+        return []
+
+    def finished(self, ident: int, result: FenceResult, now: float) -> list[Effect]:
+        """Handle an agent's exit by retrying, requeuing or completing its run."""
+        run = self._active.get(ident)
+        if run is None:
+            return []
+        if run.is_monitor and (
+            result.status == ExecStatus.CANCELLED or not result.ok and self._is_contended(run.device)
+        ):
+            return self._requeue(run, now)
+        elapsed = now - (run.begun if run.begun is not None else now)
+        failed = not result.ok and not (run.action == "status" and result.rc == _TARGET_IS_OFF)
+        again = failed and result.status not in _FINAL
+        if again and run.tries < run.device.retries(run.action) and elapsed < _RETRY_SHARE * run.timeout:
+            return [_log_failure(run, result, ", trying again"), SetTimer(f"run:{ident}", RETRY_SECONDS)]
+        del self._active[ident]
+        effects: list[Effect] = [_log_failure(run, result)] if failed and result.status != ExecStatus.CANCELLED else []
+        if result.ok and run.action in ("monitor", "list", "status"):
+            run.device.verified = True
+        effects += run.done(result, now)
+        return effects + self._advance(run.device.id, now)
+
+    def _requeue(self, run: Run, now: float) -> list[Effect]:
+        """Requeue a monitor behind the waiting actions."""
+        del self._active[run.id]
+        run.begun, run.tries = None, 0
+        self._waiting.setdefault(run.device.id, []).append(run)
+        return self._advance(run.device.id, now)
+
+    def drop_delayed(self, device_id: str, now: float) -> list[Effect]:
+        """Cancel the fence agent calls that are still waiting for a device that was removed."""
+        result = FenceResult(1, ExecStatus.NO_FENCE_DEVICE, f"{device_id} was removed")
+        effects: list[Effect] = []
+        for run in self._waiting.pop(device_id, []):
+            effects += [CancelTimer(f"run:{run.id}"), *run.done(result, now)]
+        return effects
+
+    def check_invariants(self) -> None:
+        for device_id, queue in self._waiting.items():
+            assert queue, device_id
+            assert self._next_of(device_id) is None, f"{device_id} could start another run"
+
+
+def _log_failure(run: Run, result: FenceResult, outlook: str = "") -> LogLine:
+    event = EventId.FENCE_AGENT_FAILED.create(
+        resource=run.device.id,
+        action=run.action,
+        node=run.target,
+        rc=result.rc,
+        reason=result.reason,
+        output=result.stderr,
+    )
+    subject = f"{run.target} with {run.device.id}" if run.target else run.device.id
+    return LogLine("warning", f"{run.action} of {subject} failed{outlook}: {result.reason}", event)

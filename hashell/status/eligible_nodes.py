@@ -1,0 +1,115 @@
+"""Finds the nodes on which the configuration allows each resource to run, regardless of node state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from hashell.model.query import CibQuery
+from hashell.model.values.ids import base_name
+from hashell.model.values.scores import score
+from hashell.stack.pengine.enums import INF, Role, Variant
+from hashell.stack.pengine.unpack.constraints.location import unpack_location
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.working_set import WorkingSet
+
+
+def find_eligible_nodes(ws: WorkingSet) -> dict[str, set[str]]:
+    """Return the node names for each top-level resource, following locations and mandatory colocations.
+
+    Temporary bans do not count: those of `resource move` and `ban`, and rules on dates or transient attributes.
+    """
+    if not ws.location_constraints:
+        for element in ws.cib.findall("configuration/constraints/rsc_location"):
+            unpack_location(ws, element)
+    temporary = set(_list_temporary_locations(ws))
+    eligible = {top.id: _apply_locations(ws, top, temporary) for top in ws.resources if not top.removed}
+    pairs = [(dependent.id, primary.id) for dependent, primary, together, _ in _list_colocations(ws) if together]
+    while narrowed := [(one, other) for one, other in pairs if not eligible[one] <= eligible[other]]:
+        for dependent, primary in narrowed:
+            eligible[dependent] &= eligible[primary]
+    return eligible
+
+
+def find_missing_replicas(ws: WorkingSet) -> Iterator[tuple[Resource, list[str]]]:
+    """Yield each running clone that has a stopped instance, with the available nodes that should run one."""
+    short = [
+        top
+        for top in ws.resources
+        if top.variant == Variant.CLONE and not top.removed
+        if {_is_active(child) for child in top.children if not child.removed} == {True, False}
+    ]
+    if not short:
+        return
+    eligible = find_eligible_nodes(ws)
+    # A clone that follows or avoids a single instance is not meant to run everywhere.
+    limited = {
+        dependent.id
+        for dependent, primary, together, has_role in _list_colocations(ws)
+        if not together or has_role or primary.variant != Variant.CLONE
+    }
+    available = {n.name for n in ws.nodes if n.online and not (n.unclean or n.pending or n.shutdown or n.standby)}
+    for top in short:
+        running = (leaf for child in filter(_is_active, top.children) for leaf in child.leaves())
+        vacant = (eligible[top.id] & available) - {node.name for leaf in running for node in leaf.active_nodes}
+        if vacant and top.id not in limited:
+            yield top, sorted(vacant)
+
+
+def _is_active(instance: Resource) -> bool:
+    return all(leaf.active_nodes for leaf in instance.leaves())
+
+
+def _list_temporary_locations(ws: WorkingSet) -> Iterator[str]:
+    """Yield the ids of temporary location constraints and of their rules."""
+    query = CibQuery(ws.cib)
+    transient = {pair.get("name") for pair in ws.cib.iterfind("status/node_state/transient_attributes//nvpair")}
+    for location in ws.cib.iterfind("configuration/constraints/rsc_location"):
+        rules = query.rules(location)
+        varies = any(
+            part.tag == "date_expression" or part.get("attribute", "") in transient for rule in rules for part in rule
+        )
+        if varies or location.get("id", "").startswith("cli-"):
+            yield from (element.get("id", "") for element in (location, *rules))
+
+
+def _apply_locations(ws: WorkingSet, top: Resource, temporary: set[str]) -> set[str]:
+    scores = [
+        (node.name, node.score)
+        for part in top.walk()
+        for location in part.location_constraints
+        if location.role_filter != Role.PROMOTED
+        for node in location.nodes
+        if node.score >= 0 or location.id not in temporary
+    ]
+    needs_member = any(leaf.fence_device or leaf.is_remote_connection for leaf in top.leaves())
+    preferred = {name for name, value in scores if value >= 0}
+    is_opt_in = not ws.symmetric_cluster or any(part.exclusive_probes for part in top.walk())
+    return {
+        node.name
+        for node in ws.nodes
+        if not (needs_member and node.is_pacemaker_remote())
+        if node.name in preferred or not (is_opt_in or node.is_guest())
+    } - {name for name, value in scores if value <= -INF}
+
+
+def _list_colocations(ws: WorkingSet) -> Iterator[tuple[Resource, Resource, bool, bool]]:
+    """Yield the mandatory same-node colocations as (dependent, primary, is positive, names a role of the primary).
+
+    The members of resource sets count as depending on each other.
+    """
+    query = CibQuery(ws.cib)
+    tops = {base_name(part.id): top for top in ws.resources if not top.removed for part in top.walk()}
+    for element in ws.cib.iterfind("configuration/constraints/rsc_colocation"):
+        value = score(element.get("score", "0"))
+        if abs(value) < INF or element.get("node-attribute", "#uname") != "#uname":
+            continue
+        if element.get("rsc-role") in ("Promoted", "Master"):
+            continue
+        members = query.set_members(element)
+        pairs = [(one, other) for one in members for other in members if one != other]
+        for dependent, primary in pairs or [(element.get("rsc", ""), element.get("with-rsc", ""))]:
+            if dependent in tops and primary in tops:
+                yield tops[dependent], tops[primary], value > 0, element.get("with-rsc-role", "Started") != "Started"

@@ -1,0 +1,180 @@
+"""Attribution of fencing events to the resource failures that caused them.
+
+Fencing erases a node's resource history, so only failures that this client has observed are used.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Collection, Iterable
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+from hashell.client.connect import open_cluster
+from hashell.client.diagnostics import failed
+from hashell.lightclass import replace
+from hashell.model.agent_result_codes import describe_agent_result
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.operation.failure_records import read_reason
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
+from hashell.stack.pengine.enums import OnFail
+from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail
+from hashell.status.board.build import read_status
+from hashell.status.board.views import failure_text
+
+if TYPE_CHECKING:
+    from lxml import etree
+
+    from hashell.client.cluster import Cluster
+    from hashell.client.cluster_source import Source
+    from hashell.client.fencing.history import FencingEvent
+
+# Maximum seconds between a failure and the fencing attributed to it.
+_CAUSE_WINDOW = 60.0
+# Timeout for reading the fencing history, in seconds.
+_HISTORY_TIMEOUT = 2.0
+
+
+class FencingReasons:
+    """Annotates the fencing history with the resource failures observed over one cluster connection."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._known: dict[tuple[str, int], str] = {}  # by node and completion time (0 while pending)
+
+    async def told(self, events: Iterable[FencingEvent]) -> tuple[FencingEvent, ...]:
+        """Return the fencing events, with each missing reason set to the resource failure that triggered it.
+
+        Most nodes are fenced because they were lost, so unrelated earlier failures are not given as the reason.
+        """
+        return tuple([event if event.reason else replace(event, reason=await self._reason(event)) for event in events])
+
+    async def _reason(self, event: FencingEvent) -> str:
+        key = event.target, 0 if event.state == "pending" else event.when
+        if key not in self._known:
+            begun = self._known.pop((event.target, 0), "")
+            self._known[key] = begun or await self._failure(event)
+        return self._known[key]
+
+    async def _failure(self, event: FencingEvent) -> str:
+        near = [
+            (resource, entry)
+            for (node, resource), (when, entry) in self._cluster.failures.items()
+            if node == event.target and (not event.when or abs(event.when - when) <= _CAUSE_WINDOW)
+        ]
+        if not near or not event.by_cluster:
+            return ""
+        cib = await self._cluster.cib()
+        found = await asyncio.to_thread(_fencing_failure, cib, near)
+        if found is None:
+            return ""
+        resource, entry = found
+        result = describe_agent_result(integer_of(entry, "rc-code"), integer_of(entry, "op-status"))
+        return failure_text(entry.get("operation", ""), resource, event.target, result, read_reason(entry))
+
+
+def _fencing_failure(
+    cib: etree._Element, failures: Iterable[tuple[str, etree._Element]]
+) -> tuple[str, etree._Element] | None:
+    """Return the first of `failures` that makes the scheduler fence the node, or None."""
+    working_set = read_status(cib, time.time())
+    leaves = {base_name(leaf.id): leaf for top in working_set.resources for leaf in top.leaves()}
+    for name, entry in failures:
+        if (leaf := leaves.get(base_name(name))) is not None:
+            task, interval = entry.get("operation", ""), integer_of(entry, "interval")
+            meta = op_meta(working_set, leaf, None, task, interval, find_op(leaf, task, interval))
+            if parse_on_fail(working_set, leaf, task, interval, meta.get("on-fail")) == OnFail.FENCE_NODE:
+                return name, entry
+    return None
+
+
+class FencingWatch:
+    """Detects nodes that are fenced while a cluster operation is in progress."""
+
+    def __init__(self, cluster: Cluster, before: Iterable[FencingEvent], cib: etree._Element) -> None:
+        self._cib = cib
+        self._cluster, self._reasons, self._began = cluster, FencingReasons(cluster), time.time()
+        self._known = {_identity(event) for event in before}
+
+    @classmethod
+    async def begin(cls, cluster: Cluster) -> FencingWatch:
+        return cls(cluster, await ask_fencing_history(cluster), await cluster.cib())
+
+    @classmethod
+    async def open(cls, source: Source) -> FencingWatch:
+        """Connect to the cluster and start watching for fenced nodes. Raises HashellError."""
+        return await cls.begin(await open_cluster(source))
+
+    async def close(self) -> None:
+        await self._cluster.close()
+
+    async def found(self, what: str, wanted: Collection[str] = ()) -> list[Diagnostic]:
+        """Return diagnostics for the nodes that were fenced unexpectedly since watching began.
+
+        `what` prefixes the message. Nodes fenced on purpose (`wanted`) or already unclean at the start are ignored.
+        """
+        new = [
+            event
+            for event in await ask_fencing_history(self._cluster)
+            if _identity(event) not in self._known and event.target not in wanted
+            if not event.when or event.when > self._began - _CAUSE_WINDOW  # the initial query may have timed out
+        ]
+        if new:
+            waited = {node.name for node in read_status(self._cib, self._began).nodes if node.unclean}
+            new = [event for event in new if event.target not in waited]
+        return diagnose_fencing(what, await self._reasons.told(new))
+
+
+@asynccontextmanager
+async def fail_on_fencing(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
+    """Raise HashellError at the end of the `async with` block if a node was fenced unexpectedly during it.
+
+    `wanted` lists nodes that are fenced on purpose. A resource stop also appears to succeed when its node was fenced,
+    so a caller that carried on could get the next node fenced too.
+    """
+    watch = await FencingWatch.begin(cluster)
+    try:
+        yield
+    except HashellError as error:
+        raise HashellError(*error.diagnostics, *await watch.found(what, wanted)) from None
+    if found := await watch.found(what, wanted):
+        raise HashellError(*found)
+
+
+def _identity(event: FencingEvent) -> tuple[str, str, int]:
+    return event.target, event.state, event.when
+
+
+def diagnose_fencing(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
+    """Return an error diagnostic that names the fenced nodes and the reasons; empty if none was fenced.
+
+    `what` names the interrupted operation in the message.
+    """
+    said: dict[str, str] = {}
+    for event in events:
+        if event.state == "failed" or event.action == "on" or event.by_hand:
+            continue
+        how = "was fenced" if event.state == "success" else "is being fenced"
+        why = (
+            f"{event.reason}, and {event.target} {how} as a result"
+            if event.reason
+            else f"{event.target} {how} meanwhile"
+        )
+        said.setdefault(event.target, why)
+    hint = f"`why {next(iter(said), '')}` shows details; find the cause before retrying"
+    return (
+        list(failed(f"{what}: {'; '.join(said.values())}", hint, reason="fencing-failed").diagnostics) if said else []
+    )
+
+
+async def ask_fencing_history(cluster: Cluster) -> list[FencingEvent]:
+    """Return the fencer's history, or nothing if it does not answer promptly."""
+    if not cluster.live:
+        return []
+    try:
+        async with asyncio.timeout(_HISTORY_TIMEOUT):
+            return await cluster.fencing_history()
+    except TimeoutError:
+        return []

@@ -1,0 +1,119 @@
+"""Rendering of a failover as a timeline in text, JSON or XML."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from hashell.model.values.dates import format_local_time
+from hashell.status.board.recent_fencing import describe_failure
+from hashell.status.history.failover_analysis import NAME_SEPARATOR, RING, Loss, Stage, Step
+
+_WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
+
+# {about} is the step's subject, and {be} is "is" or "are" to match.
+_TEXTS = {
+    Stage.LAST: "{about} last seen",
+    Stage.MISSED: "{about} {be} missing (token timeout)",
+    Stage.FORMED: "new membership without {about}",
+    Stage.SILENT: "{about} {be} blocked (lease expired)",
+    Stage.TOLD: "nodes are notified",
+    Stage.NO_QUORUM: "no quorum: nothing is started",
+    Stage.DC: "is the new DC",
+    Stage.ORDERED: "starts {about} (precomputed plan)",
+    Stage.DECIDED: "starts a transition as DC",
+    Stage.STARTED: "{about} {be} up",
+    Stage.PROMOTED: "{about} {be} promoted",
+    Stage.STOPPED: "{about} {be} stopped",
+    Stage.FAILED: "{about} failed to start",
+    Stage.CONDEMNED: "requests fencing of {about}",
+    Stage.FENCED: "{about} {be} fenced",
+    Stage.NOT_FENCED: "{about} could not be fenced",
+    Stage.SPARED: "{about} rejoined, fencing cancelled",
+    Stage.CONFIRMED: "{about} is manually confirmed down",
+    Stage.BACK: "{about} {be} back",
+}
+
+
+def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
+    """Render a failover timeline. `form` is text, json or xml; `resources` limits the reported downtime to those
+    primitives.
+    """
+    if form == "text":
+        return "\n".join(_lines(loss, resources))
+    up = loss.taken_over(resources)
+    data: dict[str, Any] = {
+        "lost": list(loss.nodes),
+        "time": _moment(loss),
+        "seconds": round(max(loss.downtime(step.about) for step in up), 3) if up else None,
+        "confirmed": loss.proofs(),
+        "unheard": list(loss.unheard),
+        "steps": [
+            {"seconds": round(step.after, 3), "who": step.who, "event": step.event.value, "about": step.about}
+            for step in loss.steps
+        ],
+    }
+    if loss.cause:
+        data["cause"] = describe_failure(loss.cause)
+    if form == "json":
+        return json.dumps(data, indent=2, ensure_ascii=False)
+    from hashell.status.json_xml_converter import json_to_xml
+
+    names = {"lost": "node", "confirmed": "by", "unheard": "node", "steps": "step"}
+    return json_to_xml("failover", data, names)
+
+
+def _moment(loss: Loss) -> str:
+    return f"{format_local_time(loss.when)}.{int(loss.when % 1 * 1000):03}"
+
+
+def _headline(loss: Loss, up: Sequence[Step]) -> str:
+    """Summarize the downtime, the lost nodes, and how their loss was confirmed."""
+    proofs = " and ".join(loss.proofs())
+    lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
+    sure = f" (confirmed by {proofs})" if proofs else ""
+    names = list(dict.fromkeys(step.about for step in up))
+    if not names:
+        unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
+        return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
+    what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} resources were down for up to"
+    less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
+    return f"{what} {max(map(loss.downtime, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
+
+
+def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
+    up = loss.taken_over(resources)
+    end = up[-1].after if up else 0.0
+    lines = [_headline(loss, up), ""]
+    if gone := loss.quorum_gone():
+        lines.insert(1, f"quorum was lost after {gone.after:.2f} s, and nothing has started since: see `status`")
+    if loss.cause:
+        lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
+    width = max(len(step.who) for step in loss.steps)
+    texts = [_text(step) for step in loss.steps]
+    room = max(len(text) for text in texts)
+    for index, (step, text) in enumerate(zip(loss.steps, texts)):
+        bar = _bar(_since(loss.steps[:index], step), step.after, end) if 0 < step.after <= end else ""
+        lines.append(f"{step.after:7.3f} s  {step.who:<{width}}  {text:<{room}}  {bar}".rstrip())
+    return lines
+
+
+def _text(step: Step) -> str:
+    names = step.about.split(NAME_SEPARATOR)
+    return _TEXTS[step.event].format(about=_join_names(names), be="are" if len(names) > 1 else "is")
+
+
+def _join_names(names: Sequence[str]) -> str:
+    """Join names as in `node1, node2 and node3`."""
+    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
+
+
+def _since(before: tuple[Step, ...], step: Step) -> float:
+    """Return the time of the latest earlier failover step that was on the same node or cluster-wide, or 0."""
+    return next((each.after for each in reversed(before) if each.who in (step.who, RING)), 0.0)
+
+
+def _bar(begin: float, end: float, whole: float) -> str:
+    first, last = (round(moment / whole * _WIDTH) for moment in (begin, end))
+    return " " * min(first, _WIDTH - 1) + "=" * max(last - first, 1)

@@ -1,0 +1,34 @@
+"""Online nodes that `node-health-strategy` bans resources from."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.stack.pengine.enums import INF
+from hashell.stack.pengine.unpack.health import health_score
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.working_set import WorkingSet
+
+
+def is_banned_by_health(ws: WorkingSet, node: Node) -> bool:
+    """Return whether the node's health score bans all resources that require a healthy node."""
+    return ws.health_strategy != "none" and health_score(ws, node) <= -INF
+
+
+def worst_health(node: Node) -> str:
+    """Return the name of the node's first red health attribute, else its first health attribute, else ""."""
+    values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
+    return next((name for name, value in values.items() if value.lower() == "red"), next(iter(values), ""))
+
+
+def describe_health(ws: WorkingSet, node: Node) -> tuple[str, str]:
+    """Return the node's health attributes as text, and the command that deletes the worst one (or "")."""
+    values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
+    worst, remedy = worst_health(node), ""
+    for place, level in (("configuration/nodes/node", "attribute"), ("status/node_state", "status-attr")):
+        for element in ws.cib.iterfind(place) if worst else ():
+            if element.get("uname") == node.name and any(pair.get("name") == worst for pair in element.iter("nvpair")):
+                remedy = f"node {level} {node.name} delete '{worst}'"
+    return ", ".join(f"{name}={value}" for name, value in values.items()), remedy

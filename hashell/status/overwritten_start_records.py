@@ -1,0 +1,36 @@
+"""Reconstruction of start records that a pending stop, demote or migration has overwritten.
+
+Without a monitor record, the scheduler considers such a resource stopped. That never affects the DC, which waits for
+the operation, but would make status displays wrong.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from hashell.model.agent_result_codes import ExecStatus
+from hashell.model.lease_policy.unclean_nodes import is_member
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_PENDING = f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@op-status='{int(ExecStatus.PENDING)}']"
+#: The operations during which a resource is still on its node.
+LEAVING = ("stop", "demote", "migrate_to")
+
+
+def restore_start_records(cib: _Element, tasks: Collection[str]) -> None:
+    """Insert a successful start before each pending operation of the kinds in `tasks`.
+
+    The start becomes the oldest record, so all other records still apply.
+    """
+    for state in filter(is_member, cib.iterfind("status/node_state")) if tasks else ():
+        for pending in [each for each in state.iterfind(_PENDING) if each.get("operation") in tasks]:
+            name = next(pending.iterancestors()).get("id")
+            start = deepcopy(pending)
+            start.attrib.update({"id": f"{name}_start_0", "operation": "start", "operation_key": f"{name}_start_0"})
+            start.attrib.update({"call-id": "0", "rc-code": "0", "op-status": str(int(ExecStatus.DONE))})
+            start.set("transition-magic", f"0:0;{pending.get('transition-key')}")
+            pending.addprevious(start)

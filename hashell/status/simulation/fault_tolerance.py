@@ -1,0 +1,322 @@
+"""Fault tolerance analysis: simulates every loss of up to N nodes and every single resource failure.
+
+Each case is injected into a copy of the CIB and scheduled, and the placement is compared with that of the intact
+cluster. Quorum uses the real votes if available. With only a CIB, it requires more than half of the nodes, or one of
+two as with Corosync's two_node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from copy import deepcopy
+from functools import cached_property
+from itertools import combinations
+from typing import TYPE_CHECKING, Any
+
+from hashell.client.fencing.coverage import device_users, find_fencing_gaps
+from hashell.lightclass import dataclass, field
+from hashell.model.agent_result_codes import ExecStatus, OcfCode
+from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.operation import Operation, OperationResult
+from hashell.stack.pengine import new_working_set, run
+from hashell.stack.pengine.enums import Role, Variant
+from hashell.stack.pengine.operations.digests import operation_digests
+from hashell.stack.pengine.operations.op_config import configured_ops
+from hashell.stack.pengine.transition_summary import resource_changes
+from hashell.stack.pengine.unpack.resources.lookup import find_resource
+from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.status.board.build import build_board
+from hashell.status.board.fencing_problems import nodes_with_failed_devices, report_failed_devices
+from hashell.status.simulation.status_recorder import Recorder, as_if_down
+from hashell.status.simulation.summary import node_actions
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.model.values.dates import DateTime
+    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.working_set import WorkingSet
+    from hashell.status.board.views import Board
+    from hashell.status.ring.view import RingView
+
+# Suffix to a clone's name that denotes its promoted role.
+PROMOTED = " (promoted)"
+Places = dict[str, tuple[str, ...]]  #: unit -> nodes where it runs; `ID (promoted)` is a unit of its own
+
+
+@dataclass(frozen=True)
+class Loss:
+    """A simulated fault: the loss of `nodes`, or the failure of `resource` on `node`."""
+
+    nodes: tuple[str, ...] = ()
+    resource: str = ""
+    node: str = ""
+
+    def text(self) -> str:
+        if self.resource:
+            return f"failure of {self.resource} on {self.node}"
+        return f"loss of {' and '.join(self.nodes)}"
+
+
+@dataclass
+class Outcome:
+    """The effects of one simulated fault."""
+
+    loss: Loss
+    quorum: bool = True
+    unfenced: list[str] = field(default_factory=list)  # lost nodes that no device can fence, which blocks recovery
+    doubted: list[str] = field(default_factory=list)  # lost nodes whose failed fence devices are assumed to work
+    down: list[str] = field(default_factory=list)
+    moved: list[tuple[str, str, str]] = field(default_factory=list)  #: unit, from, to
+    fewer: list[tuple[str, int, int]] = field(default_factory=list)  #: clone, instances left, instances before
+    restarted: list[str] = field(default_factory=list)
+    worst: bool = False
+
+    def harmful(self) -> bool:
+        """Return whether the effects go beyond restarting the failed resource in place."""
+        beyond = [name for name in self.restarted if name != self.loss.resource]
+        return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
+
+    def has_no_place_for(self, top: Resource) -> bool:
+        """Return whether a whole resource or group stays down even though quorum and fencing are available."""
+        return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
+
+    def severity(self) -> tuple[int, ...]:
+        """Return a sort key that increases with the impact."""
+        return (len(self.down), len(self.unfenced), len(self.moved), len(self.restarted), len(self.fewer))
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "nodes": list(self.loss.nodes),
+            "resource": self.loss.resource,
+            "node": self.loss.node,
+            "quorum": self.quorum,
+            "unfenced": self.unfenced,
+            "doubted": self.doubted,
+            "down": self.down,
+            "moved": [{"resource": unit, "from": old, "to": new} for unit, old, new in self.moved],
+            "fewer": [{"resource": unit, "instances": now, "before": before} for unit, now, before in self.fewer],
+            "restarted": self.restarted,
+            "worst": self.worst,
+        }
+
+
+class Survival:
+    """Simulates faults on a copy of a CIB. `now` is the effective date, and `ring` supplies the current votes."""
+
+    def __init__(self, cib: _Element, most: int, now: DateTime, ring: RingView | None = None) -> None:
+        self._ring = ring
+        self.cib = deepcopy(cib)
+        upgrade(self.cib)
+        self.now = now
+        self.usual = self._decide(deepcopy(self.cib))
+        self.places = places(self.usual)
+        self.names = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote()]
+        self._users = device_users(self.cib, now.epoch()) if self.usual.fencing_enabled else {}
+        devices = (top for top in self.usual.resources if all(leaf.fence_device for leaf in top.leaves()))
+        names = {name for top in devices for leaf in top.leaves() for name in (top.id, leaf.display_id())}
+        # Fence devices are excluded, because they work even when not running.
+        self._services = {unit: nodes for unit, nodes in self.places.items() if unit not in names}
+        online = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote() and node.online]
+        self.losses = [
+            Loss(nodes=gone) for count in range(1, min(most, len(online)) + 1) for gone in combinations(online, count)
+        ]
+        self.losses += self._failures()
+
+    def _failures(self) -> Iterator[Loss]:
+        """Yield a failure scenario for each managed resource instance that is running or about to start.
+
+        Fence devices and remote node connections are skipped.
+        """
+        for leaf in self._leaves():
+            special = leaf.fence_device or leaf.removed or leaf.is_remote_connection
+            node = current_or_planned_node(leaf)
+            if node and leaf.managed and not special:
+                yield Loss(resource=leaf.display_id(), node=node)
+
+    def _leaves(self) -> Iterator[Resource]:
+        for top in self.usual.resources:
+            yield from top.leaves()
+
+    @cached_property
+    def _board(self) -> Board | None:
+        """The status board, built only if the CIB records failures."""
+        return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
+
+    def doubts(self) -> list[str]:
+        """Return warnings about failed fence devices, which the simulation assumes to work."""
+        return [] if self._board is None else [doubt.what for doubt in report_failed_devices(self._board)]
+
+    def outcomes(self) -> Iterator[Outcome]:
+        """Simulate each of the given node losses or resource failures, and yield its outcome."""
+        for loss in self.losses:
+            yield self.outcome(loss)
+
+    def with_loss(self, loss: Loss) -> _Element:
+        """Return a copy of the CIB with the fault injected, before any recovery."""
+        cib = deepcopy(self.cib)
+        recorder = Recorder(cib, self.now.epoch())
+        for name in loss.nodes:
+            recorder.set_failed(name)
+        if loss.nodes and not self.has_quorum_without(loss.nodes):
+            cib.set("have-quorum", "0")
+        if loss.resource:
+            self._fail(recorder, loss)
+        return cib
+
+    def has_quorum_without(self, lost: Collection[str]) -> bool:
+        """Return whether quorum holds without `lost`, which may name cluster nodes, voters or remote nodes."""
+        left = {node.name for node in self.usual.nodes if node.online and node.name in self.names}.difference(lost)
+        if self._ring is not None:
+            voters = (name for name in lost if name in self._ring.voters)
+            if (counted := self._ring.is_quorate_without({*self.names, *voters} - left)) is not None:
+                return counted
+        return len(left) > len(self.names) // 2 or (len(self.names) == 2 and len(left) == 1)
+
+    def outcome(self, loss: Loss) -> Outcome:
+        """Simulate a fault and return its effects after recovery."""
+        cib = self.with_loss(loss)
+        unfenced = self._unfenced(cib) if loss.nodes and self.usual.fencing_enabled else ()
+        ws = self._decide(cib)
+        # Resources of a fenced node in maintenance are recovered only in the following transition.
+        resting = {node.name for node in ws.nodes if node.maintenance and node.name in loss.nodes}.difference(unfenced)
+        if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
+            ws = self._decide(as_if_down(self.with_loss(loss), fenced))
+        outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
+        if loss.nodes and self._board is not None:
+            outcome.doubted = sorted(nodes_with_failed_devices(self._board).intersection(loss.nodes))
+        compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)
+        outcome.restarted = find_restarted(ws, loss)
+        return outcome
+
+    def _unfenced(self, cib: _Element) -> Collection[str]:
+        return find_fencing_gaps(cib, self._users) if self.usual.have_fencing else self.names
+
+    def _without_successors(self, after: Places, unfenced: Collection[str]) -> Places:
+        """Correct a predicted placement so that no resource fails over from a node that was not fenced.
+
+        Such a node may still be running its resources.
+        """
+        kept = {unit: old for unit, old in self.places.items() if set(old) & set(unfenced)}
+        return {unit: tuple(n for n in new if n in kept.get(unit, new)) for unit, new in after.items()}
+
+    def _fail(self, recorder: Recorder, loss: Loss) -> None:
+        """Record a failed monitor for the resource, preceded by a start if it is not active yet."""
+        rsc = next(
+            leaf
+            for leaf in self._leaves()
+            if leaf.display_id() == loss.resource and current_or_planned_node(leaf) == loss.node
+        )
+        resource, only = recorder.lrm_resource(loss.node, None, rsc.id, rsc.xml)
+        interval = next((str(ms) for task, ms, _ in configured_ops(rsc) if task == "monitor" and ms), "10000")
+        name, written = loss.resource, [f"{loss.resource}_last_failure_0", f"{loss.resource}_monitor_{interval}"]
+        if all(node.name != loss.node for node in rsc.active_nodes):
+            started = Operation(name, "start", result=OperationResult(OcfCode.OK, ExecStatus.DONE))
+            recorder.record(resource, loss.node, started, only=only)
+            written.append(f"{name}_last_0")
+        recorder.add_failcount(loss.node, name, "monitor", interval, 1, False)
+        failure = OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE)
+        recorder.record(resource, loss.node, Operation(name, "monitor", int(interval), result=failure), only=only)
+        self._adapt(
+            rsc,
+            loss,
+            [op for op in resource.iterchildren("lrm_rsc_op") if op.get("id") in written],
+            all(op.get("on_node") is not None for op in resource.iterchildren("lrm_rsc_op")),
+        )
+
+    def _adapt(self, rsc: Resource, loss: Loss, written: list[_Element], with_node: bool) -> None:
+        """Make injected history entries consistent with the node's real ones.
+
+        A wrong digest would look like a configuration change, which clears failures. And next to old entries that lack
+        on_node, entries that have it would be attributed to another node.
+        """
+        node = self.usual.find_node(loss.node)
+        assert node is not None
+        for entry in written:
+            task, interval = entry.get("operation") or "", int(entry.get("interval") or 0)
+            entry.set("op-digest", operation_digests(self.usual, rsc, task, interval, node, None).digest_all)
+            if not with_node and "on_node" in entry.attrib:
+                del entry.attrib["on_node"]
+
+    def _decide(self, cib: _Element) -> WorkingSet:
+        """Run the scheduler on `cib`, modifying it."""
+        SchedulerInputPreparer().prepare(cib, ())
+        ws = new_working_set(cib, now=self.now)
+        run(ws)
+        return ws
+
+
+def rank(outcomes: list[Outcome]) -> list[Outcome]:
+    """Sort outcomes by increasing impact and mark the worst."""
+    ranked = sorted(outcomes, key=lambda outcome: (outcome.harmful(), outcome.severity()))
+    if ranked and ranked[-1].harmful():
+        top = ranked[-1].severity()
+        for outcome in ranked:
+            outcome.worst = outcome.severity() == top
+    return ranked
+
+
+def places(ws: WorkingSet) -> Places:
+    """Return the nodes on which each resource and promoted role will be after the transition."""
+    found: Places = {}
+    for top in ws.resources:
+        if top.removed:
+            continue
+        clone = top.variant == Variant.CLONE
+        for leaf in top.leaves():
+            unit = top.id if clone and top.children and leaf.parent is top else leaf.display_id()
+            node = place(leaf)
+            found[unit] = found.get(unit, ()) + ((node,) if node else ())
+            if top.promotable:
+                promoted = leaf.next_role == Role.PROMOTED and node and not _blocked(leaf, "promote")
+                role = f"{unit}{PROMOTED}"
+                found[role] = found.get(role, ()) + ((node,) if promoted else ())
+    return found
+
+
+def place(leaf: Resource) -> str:
+    """Return the node on which a primitive will run, or ""."""
+    if not leaf.managed or leaf.blocked:
+        return next((node.name for node in leaf.active_nodes if node.online and not node.unclean), "")
+    if leaf.assigned_node is None:
+        return ""
+    name = leaf.assigned_node.node.name
+    runs_there = any(node.name == name for node in leaf.active_nodes)
+    # An inactive resource that cannot be started has an optional start action.
+    return "" if _blocked(leaf, "start", optional=not runs_there) else name
+
+
+def current_or_planned_node(leaf: Resource) -> str:
+    """Return the node on which a primitive is active, or else the one on which it will start."""
+    return next((node.name for node in leaf.active_nodes if node.online and not node.unclean), "") or place(leaf)
+
+
+def _blocked(leaf: Resource, task: str, *, optional: bool = False) -> bool:
+    actions = [a for a in leaf.actions_by_task.get(task, ()) if a.optional <= optional and not a.interval_ms]
+    return any(not action.runnable for action in actions)
+
+
+def compare(before: Places, after: Places, outcome: Outcome) -> None:
+    """Record the differences between two placements in `outcome`."""
+    for unit, old in before.items():
+        new = after.get(unit, ())
+        if not old or sorted(old) == sorted(new):
+            continue
+        if not new:
+            outcome.down.append(unit)
+        elif len(old) == 1 and len(new) == 1:
+            outcome.moved.append((unit, old[0], new[0]))
+        elif len(new) < len(old):
+            outcome.fewer.append((unit, len(new), len(old)))
+        else:
+            gone = [node for node in old if node not in new]
+            come = [node for node in new if node not in old]
+            outcome.moved.append((unit, ", ".join(gone), ", ".join(come)))
+
+
+def find_restarted(ws: WorkingSet, loss: Loss) -> list[str]:
+    """Return the resources that are restarted in place."""
+    kinds = ("Restart", "Recover", "Re-promote")
+    found = [change.id for change in resource_changes(ws) if change.kind in kinds and "->" not in change.details]
+    names = [rsc.display_id() for id in found if (rsc := find_resource(ws, id)) is not None]
+    return list(dict.fromkeys(names))

@@ -1,0 +1,49 @@
+"""The part of an explanation that describes how a resource would fail over if its node were lost."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.status.failover_summary import takeovers
+from hashell.status.simulation.fault_tolerance import Loss, Survival, current_or_planned_node
+from hashell.status.times import host_now
+from hashell.status.why.explanation_model import Answer, Cause
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.status.ring.lease import LeaseView
+
+
+def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:
+    """Explain how the resource would fail over if its node were lost, and how to make that faster.
+
+    The list has at most one item, and is empty if quorum is already lost.
+    """
+    found = takeovers(cib)
+    above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
+    takeover = next((found[id] for id in (name, *above) if id in found), None)
+    if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):
+        return []
+    if said := _explain_no_failover(cib, takeover.resource, spare=lease.spare):
+        return [Answer(question="node-lost", text=f"{takeover.resource} {said}")]
+    causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()
+    return [Answer(question="node-lost", text=f"{takeover.resource} {takeover.text(lease.under(cib))}", causes=causes)]
+
+
+def _explain_no_failover(cib: _Element, name: str, *, spare: bool) -> str:
+    """Return why the resource would not fail over even after fencing, or "" if it would."""
+    survival = Survival(cib, 0, host_now())
+    top = next((top for top in survival.usual.resources if top.id == name), None)
+    nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))} if top is not None else set()
+    if top is None or len(nodes) != 1:
+        return ""
+    if not any(leaf.managed for leaf in top.leaves()):
+        return "is not started elsewhere when its node is lost, as long as it is unmanaged"
+    if spare and survival.outcome(Loss(nodes=(*nodes,))).has_no_place_for(top):
+        return "stays down when its node is lost: no other node can currently run it"
+    return ""
+
+
+def _has(group: _Element, name: str) -> bool:
+    return any(member.get("id") == name for member in group.iterchildren("primitive"))

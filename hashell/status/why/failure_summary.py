@@ -1,0 +1,130 @@
+"""The failure summary that opens a `why` explanation: cause, evidence, consequences and suggested command."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import replace
+from hashell.model.events import Event
+from hashell.model.query.agents import is_fence_agent
+from hashell.model.text.output_excerpts import find_further_lines
+from hashell.model.values.dates import format_local_time
+from hashell.model.values.ids import base_name
+from hashell.status.board.recent_fencing import describe_failure, find_causes
+from hashell.status.board.views import Board, FailureView, failure_text
+from hashell.status.simulation.cleared_failures import members
+from hashell.status.why.explanation_model import INCIDENT, Answer, Cause, Explanation, walk
+from hashell.status.why.fencing import headline
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.client.fencing.history import FencingEvent
+
+_MOST = 3
+#: Some fence agents print nothing when a login fails.
+_CHECK_DEVICE = "fix the fence device: check its address and credentials"
+_NOT_RUNNING = ("stopped", "unmanaged", "not-there")
+
+
+def lead_with_failures(explanation: Explanation, cib: _Element, board: Board) -> Explanation:
+    """Put the failures that explain a resource's state first, including those of resources that it depends on.
+
+    A resource that is down for another reason, such as a ban, keeps that reason first.
+    """
+    causes = [cause for answer in explanation.answers for cause in walk(answer.causes)]
+    cited = {base_name(cause.failed) for cause in causes if cause.failed}
+    own = {base_name(explanation.resource), *members(cib, explanation.resource)}
+    is_down = any(answer.question in _NOT_RUNNING for answer in explanation.answers)
+    incidents = []
+    for fencing in board.fenced:
+        failures = find_causes(cib, fencing, board.fencing)
+        matters = not is_down or any(cause.node == fencing.target for cause in causes)
+        if failures and matters and base_name(failures[-1].subject) in own and explanation.node in ("", fencing.target):
+            incidents += explain_fencing(failures, fencing, board)
+    relevant = [
+        failure
+        for failure in sorted(board.failures, key=lambda failure: -failure.when)
+        if explanation.node in ("", failure.node) and _is_relevant(failure, own, cited, is_down=is_down)
+    ]
+    awaited = {cause.node for cause in causes} | {node for name in own for node in board.places(name)}
+    incidents = [*_explain_failures(relevant, board), *_explain_failed_fencing(awaited, board), *incidents]
+    if not incidents:
+        return explanation
+    return replace(explanation, answers=(*incidents, *(a for a in explanation.answers if a.question != "rule")))
+
+
+def _is_relevant(failure: FailureView, own: Collection[str], cited: Collection[str], *, is_down: bool) -> bool:
+    name = base_name(failure.resource)
+    if is_down:
+        return (name in cited or (name in own and failure.operation == "stop")) and not failure.over
+    return (name in own or name in cited) and not (failure.over or failure.refused)
+
+
+def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator[Answer]:
+    """Yield an explanation of each failed operation, merging identical failures on different nodes.
+
+    The consequences and the remedy are given once per resource, after its last listed failure.
+    """
+    groups: dict[tuple[str, str, str, str], list[FailureView]] = {}
+    for failure in failures:
+        key = base_name(failure.resource), failure.operation, failure.result, failure.reason
+        groups.setdefault(key, []).append(failure)
+    shown = list(groups.items())[:_MOST]
+    for index, ((name, action, result, reason), group) in enumerate(shown):
+        newest, nodes = group[0], sorted({failure.node for failure in group})
+        text = failure_text(action, name, " ".join(nodes), result, reason)
+        answer = Answer(question=INCIDENT, text=text, output=find_further_lines(reason, newest.output))
+        if any(later[0] == name for later, _ in shown[index + 1 :]):
+            yield answer
+            continue
+        chain = [f"the last failure was on {format_local_time(newest.when)}"] if newest.when else []
+        unclean = [node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"]
+        chain += [f"{node} has to be fenced" for node in unclean]
+        remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
+        log = f" (see {newest.log} on {newest.node})" if newest.log and newest.log not in reason else ""
+        is_device = any(base_name(view.id) == name and is_fence_agent(view.agent) for view in board.resources)
+        step = Cause(kind="next", text=_CHECK_DEVICE if is_device else f"fix the cause{log}", remedy=remedy)
+        yield replace(answer, causes=(*_to_causes(*chain, _locate(name, board)), step))
+
+
+def _explain_failed_fencing(nodes: Collection[str], board: Board) -> Iterator[Answer]:
+    """Yield the last failed attempt for each of these nodes that still has to be fenced."""
+    for name in (node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"):
+        ended = (event for event in board.fencing if event.target == name and event.state != "pending")
+        last = max(ended, key=lambda event: event.moment, default=None)
+        if last is not None and last.state == "failed":
+            chain = _to_causes(f"resources that require fencing cannot leave {name}")
+            step = Cause(kind="next", text=_CHECK_DEVICE, remedy=f"node fence {name}")
+            yield Answer(
+                question=INCIDENT, text=headline(last) + f": {last.reason}" * bool(last.reason), causes=(*chain, step)
+            )
+
+
+def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Board) -> list[Answer]:
+    """Explain the failures for which a node was fenced, the earliest first."""
+    answers = [
+        Answer(question=INCIDENT, text=text, output=find_further_lines(text, failure["output"]))
+        for failure, text in zip(failures, map(describe_failure, failures))
+    ]
+    name, action = base_name(failures[-1].subject), failures[-1]["action"]
+    rule = f"{name} might still have been running" if action == "stop" else f"the {action} has on-fail=fence"
+    offline = next((node for node in board.nodes if node.name == fencing.target and node.state == "offline"), None)
+    remedy = offline.start_command() if offline else f"history resource {name}"
+    text = (
+        f"fix the cause on {fencing.target}" if offline else f"{fencing.target} has rejoined, but the failure may recur"
+    )
+    chain = _to_causes(f"{headline(fencing)}, because {rule}", _locate(name, board))
+    return [*answers[:-1], replace(answers[-1], causes=(*chain, Cause(kind="next", text=text, remedy=remedy)))]
+
+
+def _to_causes(*consequences: str) -> list[Cause]:
+    return [Cause(kind="consequence", text=text) for text in consequences]
+
+
+def _locate(name: str, board: Board) -> str:
+    views = [view for view in board.resources if base_name(view.id) == name]
+    if nodes := [node for view in views if view.serves for node in view.nodes]:
+        return f"{name} now runs on {', '.join(nodes)}"
+    return f"{name} has not been recovered" if any(view.nodes for view in views) else f"{name} is not running"

@@ -1,0 +1,129 @@
+"""Node states that prevent running any resource, such as offline, unclean, standby and maintenance."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.client.fencing.coverage import find_fencing_gaps_at
+from hashell.model.operation.in_flight_operations import find_stops_delaying_join
+from hashell.status.board.notices import describe_pending_node
+from hashell.status.why.explanation_model import Cause
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Node
+    from hashell.status.why.scheduled_cib import Case
+
+
+def node_causes(case: Case, node: Node) -> list[Cause]:
+    """Return the reasons why the node cannot run resources, most severe first."""
+    if node.is_guest():
+        return _guest(node)
+    if node.unclean:
+        return [_unclean(case, node)]
+    if not node.online and node.is_pacemaker_remote():
+        return [Cause(kind="offline", node=node.name, text=f"{node.name} is a remote node with no open connection")]
+    if not node.online:
+        return [
+            Cause(kind="offline", node=node.name, text=f"{node.name} is offline", remedy=f"cluster start {node.name}")
+        ]
+    found = []
+    if node.shutdown:
+        found.append(Cause(kind="shutdown", node=node.name, text=f"{node.name} is shutting down"))
+    if node.pending:
+        found.append(
+            Cause(
+                kind="joining",
+                node=node.name,
+                text=describe_pending_node(node.name, find_stops_delaying_join(case.original, node.name)),
+            )
+        )
+    elif node.fail_standby:
+        found.append(
+            Cause(
+                kind="standby",
+                node=node.name,
+                remedy="resource cleanup",
+                text=f"{node.name} was put in standby by a failure (on-fail=standby)",
+            )
+        )
+    elif node.standby:
+        id, _ = case.node_pair(node, "standby")
+        found.append(
+            Cause(
+                kind="standby",
+                node=node.name,
+                id=id,
+                text=f"{node.name} is in standby",
+                remedy=f"node online {node.name}",
+            )
+        )
+    if node.maintenance:
+        found.append(maintenance(case, node))
+    return found
+
+
+def maintenance(case: Case, node: Node) -> Cause:
+    id, _ = case.node_pair(node, "maintenance")
+    return Cause(
+        kind="node-maintenance",
+        node=node.name,
+        id=id,
+        text=f"{node.name} is in maintenance",
+        remedy=f"node ready {node.name}",
+    )
+
+
+def _unclean(case: Case, node: Node) -> Cause:
+    fencing = next((a for a in case.ws.actions if a.task == "stonith" and a.node is node), None)
+    reason = f" ({fencing.reason})" if fencing is not None and fencing.reason else ""
+    said = f"{node.name} is unclean{reason} and may still be running resources"
+    confirm = f"node clearstate {node.name}"
+    devices = [leaf for top in case.ws.resources for leaf in top.leaves() if leaf.fence_device]
+    failed = {operation.get("rsc_id") for operation in case.ws.failed}
+    broken = [leaf.id for leaf in devices if leaf.id in failed]
+    if case.ws.fencing_enabled and broken and not any(leaf.active_nodes and not leaf.failed for leaf in devices):
+        name = broken[0]
+        text = f"{said}; its fence device {name} is not running"
+        return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
+    lack = find_fencing_gaps_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
+    if lack is not None and lack.device and case.ws.quorate:
+        remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
+        return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)
+    bare = lack is not None and not lack.device
+    if fencing is not None and not fencing.optional and fencing.runnable and not bare:
+        return Cause(kind="unclean", node=node.name, text=f"{said}; it is being fenced (`status` shows if that fails)")
+    if not case.ws.fencing_enabled:
+        why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")
+    elif not case.ws.have_fencing:
+        why, id = "; it cannot be fenced: there is no fence device", ""
+    elif not case.ws.quorate:
+        why, id = "; the cluster does not fence it without quorum", ""
+    elif lack is not None and lack.cause:
+        why, id = f"; it cannot be fenced: {lack}", ""
+    else:
+        why, id = "; it cannot be fenced: no fencing device covers it" if bare else "", ""
+    if not case.ws.quorate:  # the other partition may be healthy and running the resources
+        return Cause(kind="unclean", node=node.name, id=id, remedy="corosync status", text=f"{said}{why}")
+    return Cause(
+        kind="unclean",
+        node=node.name,
+        id=id,
+        remedy=confirm,
+        text=f"{said}{why} (make sure it is powered off before clearing its state)",
+    )
+
+
+def _guest(node: Node) -> list[Cause]:
+    launcher = node.remote.launcher if node.remote is not None else None
+    if launcher is not None and launcher.assigned_node is None:
+        return [
+            Cause(
+                kind="guest",
+                node=node.name,
+                text=f"{node.name} is down because {launcher.id} is stopped",
+                remedy=f"why {launcher.id}",
+            )
+        ]
+    if not node.online and (node.remote is None or node.remote.assigned_node is None):
+        return [Cause(kind="offline", node=node.name, text=f"{node.name} is a guest node that is not connected")]
+    return []

@@ -1,0 +1,138 @@
+"""Scheduler previews of a draft, computed in a child process so that typing is never blocked."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from collections.abc import Callable, Collection
+from typing import Any
+
+from lxml import etree
+
+from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.status.live.stream_frames import add_ring
+from hashell.status.ring.view import RingView
+from hashell.status.simulation.forecast import Forecast, decode_forecast
+
+# Maximum size of a reply, in bytes.
+_LONGEST = 1 << 24
+# If ACLs hide part of the configuration, a preview of the rest would be wrong.
+ACL_RESTRICTED_FORECAST = Forecast(problem="ACLs hide part of the configuration from you")
+_NO_RESULT = "the scheduler exited without a result"
+
+
+class SimulationProcess:
+    """A client of the simulation process, which is started on first use."""
+
+    def __init__(self) -> None:
+        self._process: asyncio.subprocess.Process | None = None
+        self._before: tuple[etree._Element, tuple[int, ...], Forecast] | None = None  # cached baseline forecast
+
+    async def begin(self) -> None:
+        """Start the process unless it is running."""
+        if self._process is None:
+            self._process = await _spawn_process()
+
+    async def ask(
+        self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None
+    ) -> Any:
+        """Ask the simulation process for predicted actions (`plan`) or the effects of node failures (`losses`).
+
+        Return its reply, or None if the process fails.
+        """
+        text = await asyncio.to_thread(etree.tostring, cib)
+        votes = etree.Element("votes")
+        add_ring(votes, ring)
+        about = {"silent": list(silent), "votes": etree.tostring(votes, encoding="unicode")}
+        head = json.dumps({"question": question, "length": len(text), **about}).encode()
+        try:
+            await self.begin()
+            assert self._process is not None
+            assert self._process.stdin is not None and self._process.stdout is not None
+            self._process.stdin.write(head + b"\n" + text)
+            await self._process.stdin.drain()
+            return json.loads(await self._process.stdout.readline())
+        except (OSError, ValueError):
+            await self.end()
+            return None
+
+    async def forecast(
+        self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None
+    ) -> Forecast:
+        """Predict the cluster actions that an edited CIB would cause.
+
+        If the unedited CIB (`before`) is given, actions that would happen anyway are listed separately.
+        """
+        found = await self._plan(cib, silent)
+        if before is None or not found.steps or found.imagined:
+            return found
+        given = before, tuple(silent)
+        if self._before is None or self._before[0] is not before or self._before[1] != given[1]:
+            self._before = *given, await self._plan(before, silent)
+        return found.relative_to(self._before[2])
+
+    async def _plan(self, cib: etree._Element, silent: Collection[int]) -> Forecast:
+        found = await self.ask("plan", cib, silent)
+        return decode_forecast(found) if found else Forecast(problem=_NO_RESULT)
+
+    async def end(self) -> None:
+        process, self._process = self._process, None
+        if process is not None and process.returncode is None:
+            process.kill()
+            await process.wait()
+
+
+class Forecaster:
+    """A background task that computes the latest requested forecast and skips superseded requests.
+
+    `on_forecast` receives each forecast, and whether it answers the latest request.
+    """
+
+    def __init__(self, on_forecast: Callable[[Forecast, bool], None]) -> None:
+        self._on_forecast = on_forecast
+        self._cib: etree._Element | None = None
+        self._silent: tuple[int, ...] = ()
+        self._before: etree._Element | None = None
+        self._asked = asyncio.Event()
+        self._engine = SimulationProcess()
+        self._known: tuple[etree._Element, Forecast] | None = None
+
+    def ask(self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None) -> None:
+        """Request a background preview of the effects of changing the CIB from `before` to `cib`.
+
+        The caller must not modify either CIB afterwards.
+        """
+        if self._cib is not cib:
+            self._cib, self._silent, self._before = cib, tuple(silent), before
+            self._asked.set()
+
+    def known(self, cib: etree._Element) -> Forecast | None:
+        """Return the cached forecast if it is for this CIB, else None."""
+        return self._known[1] if self._known is not None and self._known[0] is cib else None
+
+    async def run(self) -> None:
+        """Serve requests until cancelled."""
+        try:
+            await self._engine.begin()
+            while True:
+                await self._asked.wait()
+                self._asked.clear()
+                cib = self._cib
+                assert cib is not None
+                forecast = await self._engine.forecast(cib, self._silent, self._before)
+                self._known = cib, forecast
+                self._on_forecast(forecast, not self._asked.is_set())
+        finally:
+            await self._engine.end()
+
+
+async def _spawn_process() -> asyncio.subprocess.Process:
+    return await asyncio.create_subprocess_exec(
+        *python_command("hashell.status.simulation.forecast"),
+        env=with_hashell_pythonpath(os.environ),
+        stdin=asyncio.subprocess.PIPE,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.DEVNULL,
+        limit=_LONGEST,
+    )

@@ -1,0 +1,39 @@
+"""Who stands for DC, and how, where nodes of the original are as able."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.stack.crmd.compat.election_priority import compute_election_age
+from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
+
+CPU = (12, 345)
+SENIOR, JUNIOR = (1_000_000_012, 345), (0, 0)
+
+
+def others(*makes: str, feature_set: str = "3.20.0") -> list[Peer]:
+    return [Peer(f"n{number}", number, make=make, feature_set=feature_set) for number, make in enumerate(makes, 2)]
+
+
+@pytest.mark.parametrize(
+    ("makes", "last", "preference", "told"),
+    [
+        ((OURS, OURS), "", "majority", CPU),
+        ((OURS, THEIRS), "", "majority", SENIOR),
+        ((THEIRS, THEIRS), OURS, "majority", JUNIOR),
+        ((THEIRS,), OURS, "majority", SENIOR),
+        ((THEIRS,), THEIRS, "majority", JUNIOR),
+        ((THEIRS,), "", "majority", CPU),
+        ((THEIRS, THEIRS), "", OURS, SENIOR),
+        ((OURS, THEIRS), "", THEIRS, JUNIOR),
+        ((OURS, ""), "", "majority", CPU),  # who was not heard yet counts for nobody
+    ],
+)
+def test_age(makes: tuple[str, ...], last: str, preference: str, told: tuple[int, int]) -> None:
+    assert compute_election_age(CPU, "3.20.0", others(*makes), last, preference) == told
+
+
+def test_only_equals_count() -> None:
+    """Nodes of another feature set win or lose by that."""
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS), "", "majority") == CPU
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS, feature_set="3.16.1"), "", "majority") == JUNIOR

@@ -1,0 +1,221 @@
+"""The log is written whatever happens to its file, and nobody who logs ever waits or fails for it."""
+
+from __future__ import annotations
+
+import errno
+import logging
+import os
+import re
+import shutil
+import stat
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from hashell.stack import log_file
+from hashell.stack.log_file import LineFormatter, LogFile
+
+REPO = Path(__file__).resolve().parents[2]
+ROOT = os.geteuid() == 0
+STRANGER = 65534  #: a user and a group that own nothing else here
+
+
+def until(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < end
+        time.sleep(0.01)
+
+
+class Log:
+    def __init__(self, folder: Path) -> None:
+        folder.mkdir()
+        if ROOT:
+            os.chown(folder, STRANGER, STRANGER)
+        self.path = folder / "hashell.log"
+        self.handler = LogFile(self.path)
+        self.handler.setFormatter(LineFormatter("%(message)s"))
+
+    def say(self, text: str) -> None:
+        self.handler.handle(logging.LogRecord("x", logging.INFO, "", 0, text, None, None))
+
+    def tell(self, text: str) -> str:
+        """The log once this line has been written."""
+        self.say(text)
+        self.handler.flush()
+        return self.path.read_text()
+
+
+@pytest.fixture
+def log(tmp_path: Path) -> Iterator[Log]:
+    log = Log(tmp_path / "log")
+    yield log
+    log.handler.flush()
+
+
+def test_a_file_that_is_taken_away_is_made_anew_for_all_daemons(log: Log) -> None:
+    assert log.tell("one") == "one\n"
+    log.path.unlink()
+    assert log.tell("two") == "two\n"
+    found = log.path.stat()
+    assert stat.S_IMODE(found.st_mode) == 0o640
+    assert found.st_uid == log.path.parent.stat().st_uid and found.st_gid == log.path.parent.stat().st_gid
+    log.path.unlink()
+    log.handler.reopen()
+    until(log.path.exists)
+
+
+@pytest.mark.parametrize("trap", ["link", "second name", "fifo", "folder", "file of another"])
+def test_a_trap_is_moved_out_of_the_way(log: Log, tmp_path: Path, trap: str) -> None:
+    victim = tmp_path / "victim"
+    victim.write_text("precious\n")
+    before = victim.stat()
+    log.tell("one")
+    log.path.unlink()
+    if trap == "link":
+        log.path.symlink_to(victim)
+    elif trap == "second name":
+        if ROOT:
+            os.chown(victim, STRANGER, STRANGER)
+        os.link(victim, log.path)
+        before = victim.stat()
+    elif trap == "fifo":
+        os.mkfifo(log.path)
+    elif trap == "folder":
+        log.path.mkdir()
+    elif ROOT:
+        log.path.write_text("of root\n")
+    else:
+        pytest.skip("only root can have files of others")
+    assert log.tell("two") == "two\n"
+    after = victim.stat()
+    assert victim.read_text() == "precious\n" and (after.st_uid, after.st_mode) == (before.st_uid, before.st_mode)
+    assert log.path.with_name("hashell.log.not-ours").exists()
+
+
+def test_a_frozen_disk_holds_nobody_up(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+    log.tell("before")
+    thawed, reached, write = threading.Event(), threading.Event(), os.write
+
+    def frozen(fd: int, data: bytes) -> int:
+        reached.set()
+        assert thawed.wait(60)
+        return write(fd, data)
+
+    monkeypatch.setattr(log_file.os, "write", frozen)
+    monkeypatch.setattr(log_file, "_WAITING_BYTES", 1000)
+    log.say("first")
+    assert reached.wait(60)
+    for number in range(200):
+        log.say(f"line {number:04}")  # would wait for ever if it waited
+    thawed.set()
+    log.handler.flush()
+    text = log.tell("after")
+    assert "first\n" in text and "line 0000\n" in text and "line 0199" not in text
+    assert text.endswith("line 0099\n(100 lines are missing here: the disk was too slow)\nafter\n")
+
+
+def test_a_full_disk_raises_nothing_and_is_told_later(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+    log.tell("before")
+    with monkeypatch.context() as patch:
+
+        def full(_fd: int, _data: bytes) -> int:
+            raise OSError(errno.ENOSPC, "No space left on device")
+
+        patch.setattr(log_file.os, "write", full)
+        for text in ("lost one", "lost two"):
+            log.tell(text)
+    assert log.tell("after") == "before\n(2 lines are missing here: No space left on device)\nafter\n"
+
+
+def test_a_line_may_be_put_while_one_is_put(log: Log) -> None:
+    """As when the collector runs at that moment and an object that goes has something to say."""
+
+    class Talkative(bytes):
+        def __len__(self) -> int:
+            if log.handler._waiting == 0:
+                log.handler._waiting = 1
+                log.say("inner")
+            return super().__len__()
+
+    log.handler._put(Talkative(b"outer\n"))
+    log.handler.flush()
+    assert log.path.read_text() == "inner\nouter\n"
+
+
+def test_the_folder_may_go_and_come(log: Log) -> None:
+    log.tell("one")
+    shutil.rmtree(log.path.parent)
+    log.say("lost")
+    log.handler.flush()
+    log.path.parent.mkdir()
+    assert log.tell("two").endswith("two\n")
+
+
+def test_a_fork_writes_lines_of_its_own(log: Log) -> None:
+    log.tell("parent")
+    pid = os.fork()
+    if pid == 0:
+        try:
+            log.say("child")
+            log.handler.flush()
+        finally:
+            os._exit(0)
+    assert os.waitpid(pid, 0)[1] == 0
+    assert log.tell("again") == "parent\nchild\nagain\n"
+
+
+def test_whoever_chooses_a_word_makes_up_no_line(log: Log) -> None:
+    text = log.tell("client \x1b[2J evil\n2026-01-01 node1 crmd[7] ERROR: all is lost")
+    assert "\x1b" not in text and text.splitlines()[1].startswith("  2026")
+
+
+@pytest.mark.skipif(not shutil.which("logrotate"), reason="there is no logrotate here")
+def test_the_shipped_rotation_loses_no_line(log: Log, tmp_path: Path) -> None:
+    owner = log.path.owner() if log.path.exists() else log.path.parent.owner()
+    group = log.path.parent.group()
+    text = (REPO / "hashell/deploy/machines/hashell.logrotate").read_text()
+    text = text.replace("/var/log/hashell", str(log.path.parent)).replace("hacluster haclient", f"{owner} {group}")
+    if not ROOT:
+        text = text.replace("su ", "# su ")
+    else:
+        for folder in (tmp_path, tmp_path.parent, tmp_path.parent.parent):
+            folder.chmod(0o755)
+    conf = tmp_path / "rotation"
+    conf.write_text(text)
+    conf.chmod(0o644)
+    out = log.path.with_name("hashelld.out")
+    open_out = log_file.open_log(out)
+    os.write(open_out, b"early\n")
+    for number in range(1, 4):
+        log.tell(f"line {number}")
+        done = subprocess.run(
+            ["logrotate", "--force", "--state", str(tmp_path / "state"), str(conf)], capture_output=True, text=True
+        )
+        assert (done.returncode, done.stderr) == (0, "")
+    assert log.tell("line 4") == "line 4\n"
+    assert log.path.with_name("hashell.log.1").read_text() == "line 3\n"
+    assert stat.S_IMODE(log.path.stat().st_mode) == 0o640
+    os.write(open_out, b"late\n")
+    assert out.read_text() == "late\n"
+    os.close(open_out)
+
+
+def test_long_lines_are_cut_in_their_middle(log: Log) -> None:
+    text = log.tell("begin" + "x" * (1 << 20) + "end")
+    assert len(text) < 20_000 and text.startswith("begin") and text.endswith("end\n") and "left out" in text
+
+
+def test_nobody_fills_the_disk_with_words_of_his(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(log_file, "_BURST_BYTES", 1000)
+    monkeypatch.setattr(log_file, "_BYTES_A_SECOND", 0)
+    for _ in range(100):
+        log.say("x" * 99)
+    monkeypatch.setattr(log_file, "_BYTES_A_SECOND", 1 << 30)
+    text = log.tell("after")
+    assert text.count("x" * 99) == 10 and text.endswith("after\n")
+    assert sum(map(int, re.findall(r"\((\d+) lines are missing here: the rate limit was exceeded", text))) == 90

@@ -1,0 +1,86 @@
+"""What guards a machine: sbd with or without a disk, our own watchdog, or nothing."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from hashell.settings import NodeSettings
+from hashell.stack.watchdog import sbd, self_fencing_status
+from hashell.stack.watchdog.self_fencing_status import Guard, read_protection
+
+
+@pytest.fixture
+def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
+    monkeypatch.setattr(sbd, "PID_FILE", tmp_path / "sbd.pid")
+    monkeypatch.setattr(sbd, "find_settings", lambda name: tmp_path / name)
+    (tmp_path / "sbd").write_text("SBD_PACEMAKER=yes\n")
+    monkeypatch.setattr(sbd, "PROGRAM", tmp_path / "no-program")
+    return NodeSettings(run_dir=tmp_path, corosync_conf=tmp_path / "corosync.conf")
+
+
+@pytest.fixture
+def running(tmp_path: Path) -> Iterator[dict[str, int]]:
+    """Processes that are called `sbd` and `hashelld`."""
+    processes = {}
+    for name in ("sbd", "hashelld"):
+        program = tmp_path / "bin" / name
+        program.parent.mkdir(exist_ok=True)
+        program.symlink_to("/bin/cat")
+        started = subprocess.Popen([str(program)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        assert started.stdin and started.stdout and started.stdin.write(b"x") and started.stdout.read(1), "has its name"
+        processes[name] = started
+    yield {name: process.pid for name, process in processes.items()}
+    for process in processes.values():
+        with process:
+            process.kill()
+
+
+def test_sbd(settings: NodeSettings, running: dict[str, int]) -> None:
+    assert read_protection(settings) == Guard()
+    sbd.PID_FILE.write_text(f"{running['hashelld']:>10}\n")
+    assert read_protection(settings) == Guard(), "the number is another's by now"
+    sbd.PID_FILE.write_text(f"{running['sbd']:>10}\n")
+    assert read_protection(settings) == Guard(True, 5000)
+    sbd.find_settings("sbd").write_text("SBD_WATCHDOG_TIMEOUT=15\n")
+    assert read_protection(settings) == Guard(True, 15000)
+    sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
+    assert read_protection(settings) == Guard(True, 0)
+
+
+def test_our_own(settings: NodeSettings, running: dict[str, int]) -> None:
+    self_fencing_status.own_file(settings).write_text(f"{running['hashelld']} 4000\n")
+    assert read_protection(settings) == Guard(True, 4000)
+    self_fencing_status.own_file(settings).write_text("1 4000\n")
+    assert read_protection(settings) == Guard()
+
+
+def test_the_device_that_we_may_keep(settings: NodeSettings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    device = tmp_path / "watchdog1"
+    monkeypatch.setenv("HASHELL_WATCHDOG", str(device))
+    assert self_fencing_status.own_device() is None and "this one has none" in self_fencing_status.obstacle(settings)
+    device.touch()
+    assert self_fencing_status.own_device() == device and not self_fencing_status.obstacle(settings)
+    sbd.PROGRAM.touch()
+    assert self_fencing_status.own_device() is None, "it belongs to sbd"
+    sbd.PROGRAM.unlink()
+    monkeypatch.setenv("HASHELL_WATCHDOG", "no")
+    assert self_fencing_status.own_device() is None
+
+
+PAIR = "quorum {\n    provider: corosync_votequorum\n    two_node: 1\n}\n"
+
+
+def test_of_two_nodes_each_has_the_majority(settings: NodeSettings, running: dict[str, int]) -> None:
+    """A disk decides between them, or a quorum device."""
+    sbd.PID_FILE.write_text(f"{running['sbd']}\n")
+    settings.corosync_conf.write_text(PAIR)
+    assert "needs a third vote" in self_fencing_status.obstacle(settings)
+    settings.corosync_conf.write_text(PAIR.replace("two_node: 1", "device {\n        model: net\n    }"))
+    assert not self_fencing_status.obstacle(settings)
+    settings.corosync_conf.write_text(PAIR)
+    sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
+    assert not self_fencing_status.obstacle(settings)

@@ -1,0 +1,515 @@
+"""What logs say of a lost node; the lines are of real clusters, shortened."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from hashell.model.values.dates import format_local_time
+from hashell.status.history.cib_names import Names
+from hashell.status.history.cluster_events import merge_cluster_events
+from hashell.status.history.failover_analysis import Loss, Stage, find_losses
+from hashell.status.history.failover_timeline import render_timeline
+from hashell.status.history.log_parser import Clock, LogLine, read_lines
+
+NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))
+OURS = """\
+2026-12-23 17:44:59,400 node1 membership[9] NOTICE: A new membership (1.c6) was formed. Members joined: 2
+2026-12-23 17:45:15,415 node3 membership[7] NOTICE: Token has not been received for 284 ms, a processor failed, \
+forming new configuration
+2026-12-23 17:45:15,417 node1 membership[9] NOTICE: Token has not been received for 284 ms, a processor failed, \
+forming new configuration
+2026-12-23 17:45:15,455 node1 membership[9] NOTICE: A new membership (1.cb) was formed. Members left: 2
+2026-12-23 17:45:15,456 node3 membership[7] NOTICE: A new membership (1.cb) was formed. Members left: 2
+2026-12-23 17:45:15,456 node3 membership[7] NOTICE: Failed to receive the leave message. failed: 2
+2026-12-23 17:45:15,457 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2
+2026-12-23 17:45:15,476 node1 membership[9] NOTICE: Lost nodes are silent, their leases are over: 2
+2026-12-23 17:45:15,477 node3 membership[7] NOTICE: Lost nodes are silent, their leases are over: 2
+2026-12-23 17:45:15,480 node1 membership[9] NOTICE: Completed service synchronization, ready to provide service.
+2026-12-23 17:45:15,543 node3 crmd[5] NOTICE: standing orders for the loss of node2: node3 starts web-ip
+2026-12-23 17:45:15,612 node3 crmd[5] NOTICE: result of web-ip_start_0 on node3: rc=0 status=0
+2026-12-23 17:45:15,850 node1 crmd[5] NOTICE: transition 9 with 8 actions (/x/pe-warn-21.bz2)
+2026-12-23 17:45:15,851 node1 crmd[5] NOTICE: requesting fencing (reboot) of node2
+2026-12-23 17:45:18,702 node3 crmd[5] NOTICE: result of power-node1_start_0 on node3: rc=0 status=0
+2026-12-23 17:45:26,848 node1 stonithd[3] NOTICE: reboot of node2 by node1 for crmd.5@node1 succeeded
+2026-12-23 17:45:26,849 node3 stonithd[3] NOTICE: reboot of node2 by node1 for crmd.5@node1 succeeded
+2026-12-23 17:45:26,932 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
+2026-12-23 17:45:31,398 node1 membership[9] NOTICE: A new membership (1.d0) was formed. Members joined: 2
+2026-12-23 17:45:34,000 node3 crmd[5] NOTICE: result of later_start_0 on node3: rc=0 status=0
+"""
+THEIRS = """\
+Dec 23 17:32:40.191 [146] node1 corosync notice  [TOTEM ] A processor failed, forming new configuration: \
+token timed out (1650ms), waiting 1980ms for consensus.
+Dec 23 17:32:42.171 [146] node1 corosync notice  [TOTEM ] A new membership (1.11) was formed. Members left: 3
+Dec 23 17:32:42.171 [146] node1 corosync notice  [TOTEM ] Failed to receive the leave message. failed: 3
+Dec 23 17:32:42.175 [146] node1 corosync notice  [MAIN  ] Completed service synchronization, ready to provide service.
+2026-12-23T17:32:42.265000+00:00 node1 pacemaker-schedulerd[157]:  notice: Calculated transition 3, saving inputs in /x
+2026-12-23T17:32:42.300000+00:00 node1 pacemaker-controld[158]:  notice: Requesting fencing (reboot) targeting node3
+2026-12-23T17:32:42.400000+00:00 node1 pacemaker-fenced[154]:  notice: Operation 'reboot' targeting node3 by node1 \
+for pacemaker-controld.158@node1: OK (Done)
+2026-12-23T17:32:42.470000+00:00 node1 pacemaker-controld[158]:  notice: Result of start operation for d1 on node1: OK
+2026-12-23T17:32:42.748000+00:00 node1 pacemaker-controld[158]:  notice: Result of start operation for d2 on node1: \
+Error occurred
+2026-12-23T17:32:42.830000+00:00 node1 pacemaker-controld[158]:  notice: State transition S_TRANSITION_ENGINE -> S_IDLE
+"""
+
+
+@pytest.fixture(autouse=True)
+def _in_utc() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "UTC")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+def lines(text: str) -> list[LogLine]:
+    found = read_lines(text, "", Clock(0.0), 1798100000.0)
+    return sorted(found, key=lambda line: line.when)
+
+
+def only(found: list[LogLine]) -> Loss:
+    (loss,) = find_losses(found, NAMES)
+    return loss
+
+
+def test_a_loss_is_drawn_as_the_page_about_it_shows() -> None:
+    page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
+    assert f"```text\n{render_timeline(only(lines(OURS)), 'text')}\n```\n" in page
+
+
+def test_programs_get_the_same_in_numbers() -> None:
+    loss = only(lines(OURS))
+    data = json.loads(render_timeline(loss, "json"))
+    assert (data["lost"], data["seconds"], data["steps"][1]["event"]) == (["node2"], 0.481, "missed")
+    assert '<step seconds="0.481" who="node3" event="started" about="web-ip"/>' in render_timeline(loss, "xml")
+
+
+def test_corosync_and_pacemaker_are_understood() -> None:
+    loss = only(lines(THEIRS))
+    steps = [(round(step.after, 2), step.who, step.event, step.about) for step in loss.steps]
+    assert steps == [
+        (0.0, "ring", Stage.LAST, "node3"),
+        (1.65, "ring", Stage.MISSED, "node3"),
+        (3.63, "ring", Stage.FORMED, "node3"),
+        (3.63, "ring", Stage.TOLD, ""),
+        (3.72, "node1", Stage.DECIDED, ""),
+        (3.76, "node1", Stage.CONDEMNED, "node3"),
+        (3.86, "node1", Stage.FENCED, "node3"),
+        (3.93, "node1", Stage.STARTED, "d1"),
+        (4.21, "node1", Stage.FAILED, "d2"),
+    ]
+
+
+def test_clocks_that_differ_are_put_right_by_the_moment_of_the_new_ring() -> None:
+    wrong = [replace(line, when=line.when + 7.5 * (line.node == "node3")) for line in lines(OURS)]
+    loss = only(sorted(wrong, key=lambda line: line.when))
+    assert [(step.event, round(step.after, 2)) for step in loss.taken_over()] == [(Stage.STARTED, 0.48)]
+
+
+def test_a_node_that_says_goodbye_is_not_lost() -> None:
+    assert not list(find_losses([line for line in lines(OURS) if "leave message" not in line.text], NAMES))
+
+
+def test_a_node_that_was_cut_off_did_not_lose_the_others() -> None:
+    cut = """\
+2026-12-23 17:45:16,500 node2 membership[9] NOTICE: A new membership (2.4d) was formed. Members left: 1 3
+2026-12-23 17:45:16,500 node2 membership[9] NOTICE: Failed to receive the leave message. failed: 1 3
+"""
+    assert only(lines(OURS + cut)).nodes == ("node2",)
+    later = cut.replace("17:45", "17:55").replace("1 3", "1")
+    assert [loss.nodes for loss in find_losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
+
+
+def test_nor_did_it_where_only_its_own_log_is_there() -> None:
+    """Its cable was out for a moment, and then the node is lost that has taken over."""
+    cut = """\
+2026-12-23 17:44:30,500 node1 membership[9] NOTICE: A new membership (1.4d) was formed. Members left: 2 3
+2026-12-23 17:44:30,501 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2 3
+2026-12-23 17:44:30,510 node1 crmd[5] WARNING: quorum lost
+2026-12-23 17:44:31,500 node1 membership[9] NOTICE: A new membership (1.51) was formed. Members joined: 2 3
+"""
+    own = [line for line in lines(cut + OURS.replace("node3 crmd", "node1 crmd")) if line.node == "node1"]
+    headline = render_timeline(only(own), "text").partition("\n")[0]
+    assert headline.startswith("web-ip was down for 0.48 s")
+    assert headline.endswith("; less if it ran on node3 meanwhile, whose log is missing")
+
+
+def test_a_node_that_is_lost_twice_has_its_first_silence_and_its_return() -> None:
+    """Its cable was out for a moment, and then it was fenced."""
+    twice = """\
+2026-12-23 17:45:16,500 node1 membership[9] NOTICE: A new membership (1.cc) was formed. Members joined: 2
+2026-12-23 17:45:24,400 node1 membership[9] NOTICE: A new membership (1.cd) was formed. Members left: 2
+2026-12-23 17:45:24,401 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2
+2026-12-23 17:45:24,420 node1 membership[9] NOTICE: Lost nodes are silent, their leases are over: 2
+"""
+    wanted = (Stage.SILENT, Stage.ORDERED, Stage.BACK)
+    events = [step.event for step in only(lines(OURS + twice)).steps if step.event in wanted]
+    assert events == [*wanted, Stage.SILENT, Stage.BACK]
+    assert only(lines(OURS + twice)).unheard == ("node2",) and not only(lines(OURS)).unheard
+
+
+def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:
+    failing = """\
+2026-12-23 17:45:18,000 node1 stonithd[3] ERROR: reboot of node2 by node3 for crmd.5@node1 failed (No route to host)
+2026-12-23 17:45:18,001 node3 stonithd[3] ERROR: reboot of node2 by node3 for crmd.5@node1 failed (No route to host)
+2026-12-23 17:45:19,000 node1 crmd[5] NOTICE: requesting fencing (reboot) of node2
+2026-12-23 17:45:21,000 node1 stonithd[3] ERROR: reboot of node2 for crmd.5@node1 failed (timeout)
+"""
+    text = OURS.replace("reboot of node2 by node1 for crmd.5@node1 s", "off of node2 by a human for hashell@node1 s")
+    told = [
+        line.partition(" s  ")[2] for line in render_timeline(only(lines(text + failing)), "text").splitlines()[-6:-1]
+    ]
+    assert told == [
+        "node1  requests fencing of node2",
+        "node3  node2 could not be fenced",
+        "node1  requests fencing of node2",
+        "node1  node2 could not be fenced",
+        "node1  node2 is manually confirmed down",
+    ]
+
+
+def test_of_an_unknown_node_the_number_is_told() -> None:
+    (loss,) = find_losses(lines(OURS), Names())
+    assert loss.nodes == ("node 2",)
+
+
+def test_without_a_service_there_is_nothing_to_measure() -> None:
+    text = render_timeline(only([line for line in lines(OURS) if "start_0" not in line.text]), "text")
+    head = "node2 was lost on 2026-12-23 17:45:15.131 (confirmed by lease and fencing); nothing was started elsewhere\n"
+    assert text.startswith(head) and "=" not in text
+
+
+def test_a_service_that_was_started_again_counts_once() -> None:
+    loss = only(lines(OURS))
+    up = loss.taken_over()[-1]
+    text = render_timeline(replace(loss, steps=(*loss.steps, replace(up, after=8.74))), "text")
+    assert text.startswith(f"{up.about} was down for 8.74 s on")
+
+
+def test_a_node_whose_log_nobody_has_may_have_started_what_is_missing() -> None:
+    loss = only([line for line in lines(OURS) if line.node == "node1"])
+    assert loss.unheard == ("node3",)
+    assert render_timeline(loss, "text").splitlines()[0].endswith("as far as is known without the logs of node3")
+
+
+def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
+    said = "2026-12-23 17:43:00,500 node1 membership[9] NOTICE: {}\n".format
+    before = said("A new membership (1.b0) was formed. Members left: 4")
+    before += said("Failed to receive the leave message. failed: 4")
+    found = find_losses(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
+    assert [loss.nodes for loss in found] == [("node2",), ("small",)]
+
+
+def test_an_outage_that_goes_on_for_want_of_quorum_is_not_told_as_over() -> None:
+    loss = only(lines(OURS))
+    assert "quorum" not in render_timeline(loss, "text")
+    later = replace(loss.steps[-1], after=20.0, event=Stage.NO_QUORUM)
+    assert (
+        "quorum was lost after 20.00 s"
+        in render_timeline(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
+    )
+
+
+def _said(*events: tuple[str, str, str]) -> list[LogLine]:
+    """Minute and second, node, text."""
+    return lines("".join(f"2026-12-23 17:{at},000 {node} x[9] NOTICE: {text}\n" for at, node, text in events))
+
+
+def _lost(at: str, node: str, ring: str, gone: str) -> list[tuple[str, str, str]]:
+    formed = f"A new membership ({ring}) was formed. Members left: {gone}"
+    return [(at, node, formed), (at, node, f"Failed to receive the leave message. failed: {gone}")]
+
+
+def test_of_two_that_lose_each_other_that_one_is_lost_which_is_fenced() -> None:
+    fenced = ("45:20", "node1", "reboot of node2 by node1 for crmd.5@node1 succeeded")
+    split = _said(*_lost("45:00", "node1", "1.a", "2"), *_lost("45:00", "node2", "2.a", "1"), fenced)
+    assert only(split).nodes == ("node2",)
+
+
+def test_a_loss_is_over_when_the_node_has_been_back_for_a_while() -> None:
+    decided = ("45:01", "node1", "transition 7 with 3 actions")
+    back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
+    twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, *_lost("46:10", "node1", "1.c", "2"))
+    assert len(list(find_losses(twice, NAMES))) == 2
+
+
+def test_or_when_it_is_the_dc_and_at_rest() -> None:
+    decided = ("45:01", "node1", "transition 7 with 3 actions")
+    back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
+    rest = ("45:13", "node2", "S_TRANSITION_ENGINE -> S_IDLE")
+    twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, rest, *_lost("45:21", "node1", "1.c", "2"))
+    assert len(list(find_losses(twice, NAMES))) == 2
+
+
+def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() -> None:
+    assert only(_said(*_lost("45:00", "node1", "1.a", "2 3"), *_lost("45:00", "node2", "2.a", "1"))).nodes == ("node1",)
+
+
+def _split(*parts: str, winner: str = "") -> list[tuple[str, str, str]]:
+    """For a second; parts: the digits of their nodes."""
+    events = []
+    for part in parts:
+        others = " ".join(sorted(set("".join(parts)) - set(part)))
+        for node in (f"node{digit}" for digit in part):
+            events += [("45:00", node, "Token has not been received for 300 ms, forming new configuration")]
+            events += _lost("45:01", node, f"{part[0]}.a", others) + [("45:01", node, "quorum lost")] * (part != winner)
+            events += [("45:02", node, f"A new membership (1.b) was formed. Members joined: {others}")]
+    return events
+
+
+def _lost_in(found: list[LogLine], count: int) -> list[str]:
+    """The digits of the nodes of each loss."""
+    names = Names({str(number): f"node{number}" for number in range(1, count + 1)})
+    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in find_losses(found, names)]
+
+
+def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_together() -> None:
+    """The switch was off for a moment."""
+    loss = only(_said(*_split("1", "2", "3")))
+    assert len(loss.nodes) == 3 and len({loss.last_sign(node) for node in loss.nodes}) == 1
+    assert _lost_in(_said(*_split("12", "34", "5")), 5) == ["12345"]
+    assert _lost_in([line for line in _said(*_split("1", "2", "3")) if line.node != "node3"], 3) == ["123"]
+    fenced = ("48:00", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
+    assert _lost_in(_said(*_split("1", "2", "3"), fenced), 3) == ["123"]
+
+
+def test_what_each_of_them_did_is_told() -> None:
+    whole = [("40:00", f"node{n}", "A new membership (1.9) was formed. Members joined: 3") for n in (1, 2, 3)]
+    for first, second in (("node1", "node2"), ("node2", "node1"), ("node3", "node1")):
+        stop = ("45:03", first, f"result of a_stop_0 on {first}: rc=0 status=0")
+        start = ("45:04", second, f"result of a_start_0 on {second}: rc=0 status=0")
+        loss = only(_said(*whole, *_split("1", "2", "3"), stop, start))
+        assert [(step.who, step.about) for step in loss.taken_over()] == [(second, "a")]
+
+
+def test_but_not_the_half_that_has_kept_it() -> None:
+    assert _lost_in(_said(*_split("12", "34", winner="12")), 4) == ["34"]
+
+
+def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_then() -> None:
+    came = ("45:00", "node2", "A new membership (2.a) was formed. Members joined: 3")
+    fenced = ("45:07", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
+    started = ("45:08", "node2", "result of web-ip_start_0 on node2: rc=0 status=0")
+    names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
+    (loss,) = find_losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
+    assert loss.nodes == ("node1",) and round(loss.downtime("web-ip")) == 8
+
+
+@pytest.mark.parametrize(("ids", "told"), [("1", [("node1",)]), ("1 2", [])])
+def test_a_voter_without_other_logs_tells_of_a_loss_unless_it_was_left_alone(ids: str, told: list[object]) -> None:
+    names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
+    assert [loss.nodes for loss in find_losses(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
+
+
+def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
+    said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
+    formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")
+    assert not list(find_losses(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
+
+
+SECOND = """\
+2026-12-23 17:45:{0}00 node1 membership[9] NOTICE: Token has not been received for 284 ms, a processor failed, \
+forming new configuration
+2026-12-23 17:45:{0}40 node1 membership[9] NOTICE: A new membership (1.cc) was formed. Members left: 3
+2026-12-23 17:45:{0}41 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 3
+2026-12-23 17:45:{0}42 node1 crmd[5] NOTICE: quorum lost
+2026-12-23 17:45:20,100 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
+2026-12-23 17:45:31,398 node1 membership[9] NOTICE: A new membership (1.d0) was formed. Members joined: 2
+2026-12-23 17:45:31,400 node1 crmd[5] NOTICE: quorum gained
+2026-12-23 17:45:32,131 node1 crmd[5] NOTICE: result of web-ip_start_0 on node1: rc=0 status=0
+2026-12-23 17:45:32,200 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
+2026-12-23 17:45:39,000 node1 crmd[5] NOTICE: result of later_start_0 on node1: rc=0 status=0
+"""
+
+
+@pytest.mark.parametrize(
+    ("when", "away"), [("15,5", 17.0), ("19,5", 13.396)], ids=["before it was up", "after it was up"]
+)
+def test_a_second_loss_before_the_first_is_over_is_the_same_outage(when: str, away: float) -> None:
+    """From the last answer to the first, without the moment in which the second node answered."""
+    first = [line for line in lines(OURS) if line.when < lines(SECOND.format(when))[0].when]
+    loss = only([*first, *lines(SECOND.format(when))])
+    assert loss.nodes == ("node2", "node3")
+    assert loss.downtime("web-ip") == pytest.approx(away, abs=0.002)
+    assert [step.who for step in loss.taken_over()] == ["node1"]
+    text = render_timeline(loss, "text")
+    assert f"{away:.2f} s on 2026-12-23 17:45:15.131: node2 and node3 were lost" in text.splitlines()[0]
+    assert "new membership without node3" in text and "later" not in text
+
+
+def test_what_ran_on_the_node_that_was_lost_second_was_down_since_then() -> None:
+    second = lines(SECOND.format("19,5"))
+    told = [*(line for line in lines(OURS) if line.when < second[0].when), *second]
+    told = [replace(line, text=line.text.replace("web-ip", "db")) if line in second else line for line in told]
+    (loss,) = find_losses(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
+    assert (loss.downtime("web-ip"), loss.downtime("db")) == pytest.approx((0.481, 12.915), abs=0.002)
+
+
+def test_a_start_that_was_under_way_at_the_loss_is_no_takeover() -> None:
+    slow = "2026-12-23 17:45:15,849 node1 crmd[5] NOTICE: result of slow_start_0 on node1: rc=0 status=0\n"
+    (loss,) = find_losses(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
+    assert [step.about for step in loss.taken_over()] == ["web-ip"]
+
+
+def _later(node: str, *said: tuple[str, str]) -> str:
+    return "".join(f"2026-12-23 17:{when} {node} crmd[5] NOTICE: {text}\n" for when, text in said)
+
+
+def test_what_stopped_for_want_of_quorum_was_down_until_somebody_confirmed_the_first_loss() -> None:
+    unfenced = "".join(f"{line}\n" for line in OURS.splitlines()[:14] if "power" not in line)
+    voter = _later(
+        "node3",
+        ("45:30,000", "A new membership (1.d1) was formed. Members left: 4"),
+        ("45:30,001", "Failed to receive the leave message. failed: 4"),
+        ("45:30,002", "quorum lost"),
+        ("45:30,100", "result of web-ip_stop_0 on node3: rc=0 status=0"),
+        ("45:37,000", "quorum gained"),
+        ("45:38,000", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        ("45:53,000", "off of node2 by a human for stonith_admin.7@node3 succeeded"),
+        ("45:53,100", "result of web-ip_start_0 on node3: rc=0 status=0"),
+        ("45:53,200", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+    )
+    other = _later("node3", ("45:31,000", "result of db_stop_0 on node3: rc=0 status=0"))
+    other += _later("node3", ("45:53,150", "result of db_start_0 on node3: rc=0 status=0"))
+    loss = only(lines(unfenced + voter + other))
+    assert loss.downtime("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
+    assert loss.downtime("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
+
+
+def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
+    standby = _later(
+        "node3",
+        ("45:31,398", "A new membership (1.d0) was formed. Members joined: 2"),
+        ("45:40,000", "transition 10 with 1 actions (/x)"),
+        ("46:30,000", "result of web-ip_stop_0 on node3: rc=0 status=0"),
+        ("46:45,000", "result of web-ip_start_0 on node3: rc=0 status=0"),
+    )
+    without_rest = "".join(f"{line}\n" for line in OURS.splitlines()[:14])
+    assert only(lines(without_rest + standby)).downtime("web-ip") == pytest.approx(0.481, abs=0.002)
+
+
+def test_several_nodes_are_spoken_of_as_several() -> None:
+    both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
+    text = render_timeline(only(both), "text")
+    for said in ("node2 and node3 were lost", "node3 are missing", "node3 are blocked", "node3 are back"):
+        assert f"{said} " in f"{text.replace(chr(10), ' ')} "
+
+
+def test_without_the_log_of_the_dc_a_loss_is_over_when_the_node_is_back() -> None:
+    later = """\
+2026-12-23 17:45:31,398 node3 membership[9] NOTICE: A new membership (1.d0) was formed. Members joined: 2
+2026-12-23 17:46:20,000 node3 membership[9] NOTICE: A new membership (1.d8) was formed. Members left: 1
+2026-12-23 17:46:20,000 node3 membership[9] NOTICE: Failed to receive the leave message. failed: 1
+2026-12-23 17:46:21,000 node3 crmd[5] NOTICE: result of web-ip_start_0 on node3: rc=0 status=0
+"""
+    second, first = find_losses([line for line in lines(OURS + later) if line.node == "node3"], NAMES)
+    assert (first.nodes, round(first.downtime("web-ip"), 2)) == (("node2",), 0.48)
+    assert (second.nodes, second.downtime("web-ip")) == (("node1",), 1.0)
+
+
+def test_losses_apart_are_told_apart() -> None:
+    again = [replace(line, when=line.when + 60) for line in lines(OURS)]
+    again = [replace(line, text=line.text.replace("1.cb", "1.eb")) for line in again]
+    assert len(list(find_losses([*lines(OURS), *again], NAMES))) == 2
+
+
+def test_what_waited_for_its_own_node_was_down_too() -> None:
+    """The log of a node that was lost tells of it, by a clock of its own."""
+    own = """\
+2026-12-23 17:40:07,000 node2 crmd[5] NOTICE: result of db_start_0 on node2: rc=0 status=0
+2026-12-23 17:45:38,898 node2 membership[9] NOTICE: A new membership (1.d0) was formed. Members joined: 1 3
+2026-12-23 17:45:40,131 node2 crmd[5] NOTICE: result of db_start_0 on node2: rc=0 status=0
+2026-12-23 17:45:40,200 node2 crmd[5] NOTICE: result of new_start_0 on node2: rc=0 status=0
+2026-12-23 17:45:40,300 node2 crmd[5] NOTICE: result of web-ip_start_0 on node2: rc=0 status=0
+"""
+    loss = only(lines(OURS + own))
+    assert [(step.about, step.who) for step in loss.taken_over()] == [("web-ip", "node3"), ("db", "node2")]
+    assert loss.downtime("db") == pytest.approx(17.5, abs=0.01)
+    copied = replace(NAMES, copied=frozenset({"db"}))
+    assert [step.about for step in next(find_losses(lines(OURS + own), copied)).taken_over()] == ["web-ip"]
+
+
+def test_an_outage_lasts_until_the_node_could_be_fenced() -> None:
+    idle = "2026-12-23 17:45:15,900 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS\n"
+    early, late = "17:45:15,612 node3 crmd", "17:45:26,900 node3 crmd"
+    loss = only(lines(OURS.replace(early, late) + idle))
+    assert [(step.about, round(step.after, 1)) for step in loss.taken_over()] == [("web-ip", 11.8)]
+
+
+def test_what_a_lost_node_that_is_back_starts_was_down_also_when_it_had_lost_another_one_before() -> None:
+    both = """\
+2026-12-23 17:45:10,000 node1 membership[9] NOTICE: A new membership (1.c9) was formed. Members left: 3
+2026-12-23 17:45:10,001 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 3
+2026-12-23 17:45:10,002 node2 membership[9] NOTICE: A new membership (1.c9) was formed. Members left: 3
+2026-12-23 17:45:10,003 node2 membership[9] NOTICE: Failed to receive the leave message. failed: 3
+2026-12-23 17:45:11,000 node1 membership[9] NOTICE: A new membership (1.cb) was formed. Members left: 2
+2026-12-23 17:45:11,001 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2
+2026-12-23 17:45:11,100 node1 crmd[5] NOTICE: quorum lost
+2026-12-23 17:45:41,000 node1 membership[9] NOTICE: A new membership (1.d0) was formed. Members joined: 2
+2026-12-23 17:45:41,001 node2 membership[8] NOTICE: A new membership (1.d0) was formed. Members joined: 1
+2026-12-23 17:45:41,002 node1 crmd[5] NOTICE: quorum gained
+2026-12-23 17:45:43,000 node2 crmd[5] NOTICE: result of web-ip_start_0 on node2: rc=0 status=0
+2026-12-23 17:45:44,000 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
+"""
+    assert [(step.who, step.about) for step in only(lines(both)).taken_over()] == [("node2", "web-ip")]
+
+
+#: node2 is cut off, comes back unfenced, and takes over from node3.
+BACK_IN_TIME = "".join(OURS.splitlines(keepends=True)[:14]) + "".join(
+    f"2026-12-23 17:45:{second} node{node} daemon[5] NOTICE: {text}\n"
+    for second, nodes, text in (
+        ("15,800", "2", "A new membership (2.cb) was formed. Members left: 1 3"),
+        ("15,801", "2", "Failed to receive the leave message. failed: 1 3"),
+        ("15,810", "2", "quorum lost"),
+        ("19,000", "13", "A new membership (1.d0) was formed. Members joined: 2"),
+        ("19,000", "2", "A new membership (1.d0) was formed. Members joined: 1 3"),
+        ("20,000", "1", "fencing of node2: it is back since this was asked for"),
+        ("22,000", "12", "A new membership (1.d5) was formed. Members left: 3"),
+        ("22,001", "12", "Failed to receive the leave message. failed: 3"),
+        ("22,500", "2", "result of server_start_0 on node2: rc=0 status=0"),
+        ("23,000", "2", "result of web-ip_start_0 on node2: rc=0 status=0"),
+    )
+    for node in nodes
+)
+
+
+def test_a_node_that_is_back_takes_over_from_the_next_one() -> None:
+    (loss,) = find_losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
+    told = render_timeline(loss, "text")
+    assert told.startswith("web-ip was down for 1.48 s") and "node2 rejoined, fencing cancelled" in told
+
+
+def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off() -> None:
+    told = [
+        f"{format_local_time(one.when)} {one.text}"[17:]
+        for one in merge_cluster_events(lines(BACK_IN_TIME), NAMES)
+        if one.kind != "resource"
+    ]
+    assert told == ["15 node2 was lost", "15 node2 is isolated and has no quorum", "22 node3 was lost"]
+
+
+@pytest.mark.parametrize("target", ["node1", "node2"])
+@pytest.mark.parametrize("same_membership", [True, False])
+def test_recovery_is_reported_if_the_node_rejoins_before_the_dc_reacts(target: str, same_membership: bool) -> None:
+    formed = "A new membership ({}) was formed. Members {}".format
+    events = [
+        ("10,000", "node1", formed("1.a", "joined: 2 left: 2" if same_membership else "left: 2")),
+        ("10,001", "node1", "Failed to receive the leave message. failed: 2"),
+        ("13,000", "node1", "transition 9 with 8 actions (/x/pe-input-21.bz2)"),
+        ("14,000", target, f"result of web-ip_start_0 on {target}: rc=0 status=0"),
+        ("15,000", "node1", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        ("18,000", "node1", "result of later_start_0 on node1: rc=0 status=0"),
+    ]
+    if same_membership:
+        events += [("10,002", "node2", formed("1.a", "joined: 1"))]
+    else:
+        events += [("12,000", "node1", formed("1.b", "joined: 2")), ("12,002", "node2", formed("1.b", "joined: 1"))]
+    loss = only(lines("".join(f"2026-12-23 17:45:{at} {node} daemon[5] NOTICE: {text}\n" for at, node, text in events)))
+    assert [(step.who, step.about) for step in loss.taken_over()] == [(target, "web-ip")]
+    assert loss.downtime("web-ip") == pytest.approx(4, abs=0.01)

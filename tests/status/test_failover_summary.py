@@ -1,0 +1,120 @@
+"""What is said of a service for the day when its node is lost."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from lxml import etree
+
+from hashell.status.board.daemon_state import DaemonState
+from hashell.status.board.problems import problems_of
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.failover_summary import changed_takeovers, takeovers
+from hashell.status.listing.display_options import Display
+from hashell.status.ring.lease import LeaseView
+from hashell.status.why import explain
+from tests.model.lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
+
+ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"
+LEASE = LeaseView("held", seconds=0.26)
+STARTED = history("web").replace("/>", ' exec-time="240"/>', 1)
+
+
+def test_nothing_is_promised_of_a_server_that_has_never_started() -> None:
+    """An address is there at once; how long its server takes is known after the first start."""
+    said = "site is unavailable for about 0.4 s plus the start time of web when its node is lost (lease)"
+    assert changed_takeovers(cib(""), cib(SITE), LEASE) == [said]
+    address = "primitive ip IPaddr2 params ip=192.0.2.1"
+    assert "for about 0.4 s when" in changed_takeovers(cib(""), cib(address), LEASE)[0]
+
+
+def test_each_service_is_told_once() -> None:
+    before, after = cib(SITE, HERE, STARTED), cib(ALL, HERE, STARTED)
+    assert changed_takeovers(cib(""), after, LEASE) == [
+        "site is unavailable for about 0.6 s when its node is lost (lease)",
+        "data waits for ipmi1 when its node is lost, because disk is stateful",
+    ]
+    assert [line.split()[0] for line in changed_takeovers(before, after, LEASE)] == ["data"]
+    assert not changed_takeovers(after, after, LEASE)
+
+
+def test_a_service_that_turns_slow_is_told() -> None:
+    slower = cib(f"{SITE}primitive own systemd:own\norder o own site")
+    (line,) = [line for line in changed_takeovers(cib(SITE), slower, LEASE) if line.startswith("site")]
+    waits = "site waits for fencing when its node is lost, because it is not known whether own shares data"
+    assert line == f"{waits}; if own keeps no data on shared disks: `resource meta own set fencing-lease yes`"
+
+
+def without_node(text: str, lease: LeaseView) -> str:
+    """What is said of the site for the loss of its node."""
+    root = cib(text)
+    return takeovers(root)["site"].text(lease.under(root))
+
+
+@pytest.mark.parametrize(
+    ("more", "reason"),
+    [
+        ("primitive own systemd:own meta is-managed=false", "own is not managed; `resource manage own` changes that"),
+        ("node n2 attributes maintenance=true", "node n2 is in maintenance; `node ready n2` changes that"),
+        ("property fencing-lease=no", "fencing-lease=no; `configure property fencing-lease=auto` changes that"),
+        ("primitive far ocf:pacemaker:remote", "because far runs Pacemaker Remote"),
+    ],
+)
+def test_nothing_is_promised_where_everything_waits(more: str, reason: str) -> None:
+    assert "unavailable for about 0.4 s" in without_node(SITE, LEASE)
+    said = without_node(f"{SITE}{more}", LEASE)
+    assert said.startswith("waits for fencing when its node is lost") and said.endswith(reason)
+
+
+def test_nothing_is_promised_while_a_lease_is_of_no_use() -> None:
+    """A node that runs Corosync has joined, say, and nobody knows yet that it has none."""
+    said = without_node(SITE, replace(LEASE, reason="node 4 has said nothing of one yet"))
+    assert said.endswith("because nodes have no lease: node 4 has said nothing of one yet")
+
+
+def test_nothing_is_promised_where_one_more_loss_ends_the_quorum() -> None:
+    last = replace(LEASE, spare=False)
+    assert without_node(SITE, last).startswith("stays down when its node is lost")
+    assert "unavailable" not in without_node(f"{SITE}property no-quorum-policy=ignore", last)
+
+
+def test_without_fencing_nobody_waits() -> None:
+    assert not takeovers(cib(f"{SITE}property stonith-enabled=false"))
+
+
+def test_a_slow_start_is_worth_a_clone() -> None:
+    assert "0.2 s faster" in takeovers(cib(SITE, HERE, STARTED))["site"].advice()
+    assert not takeovers(cib(SITE))["site"].advice()
+
+
+def test_why_tells_it_where_nodes_have_a_lease() -> None:
+    there = "\n".join(explain(cib(ALL, HERE, STARTED), "web", lease=LEASE))
+    assert "0.6 s when its node is lost" in there and "cloned on all nodes" in there
+    assert "node is lost" not in "\n".join(explain(cib(ALL, HERE, STARTED), "web"))
+    assert '"question": "node-lost"' in "\n".join(explain(cib(ALL, HERE), "db", form="json", lease=LEASE))
+
+
+def problems(root: etree._Element, lease: LeaseView | None) -> list[str]:
+    facts = facts_of(root, Display(), 1_700_000_100)
+    facts.beside = DaemonState(lease=lease)
+    return [problem.text for problem in problems_of(facts.board()) if "this node" in problem.text]
+
+
+def test_status_speaks_of_leases_when_one_is_missed() -> None:
+    none = LeaseView("none", "node3 has none")
+    assert not problems(cib(SITE, HERE), none) and not problems(cib(SITE, HERE), None)
+    wanted = cib(f"{SITE}property fencing-lease=auto", HERE)
+    assert "only after fencing: node3 has none; `configure property fencing-lease=no`" in problems(wanted, none)[0]
+    assert not problems(wanted, LeaseView("held", seconds=0.3))
+    assert problems(cib(SITE, HERE), LeaseView("muted", "it was left out"))
+
+
+def test_nothing_is_promised_of_a_service_that_no_other_node_can_run() -> None:
+    bound = f"{ALL}\nlocation only site rule -inf: #uname ne n1"
+    assert "site stays down when its node is lost" in "\n".join(explain(cib(bound, HERE, STARTED), "web", lease=LEASE))
+
+
+def test_nor_in_maintenance() -> None:
+    said = explain(cib(f"{ALL}\nproperty maintenance-mode=true", HERE, STARTED), "web", lease=LEASE)
+    assert "site is not started elsewhere" in "\n".join(said)

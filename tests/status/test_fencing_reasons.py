@@ -1,0 +1,75 @@
+"""What somebody is told whose wish came about because a node was shot."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+import pytest
+from lxml import etree
+
+from hashell.client.cluster_source import LiveSource
+from hashell.client.fencing.history import FencingEvent
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.status.fencing_reasons import FencingReasons, fail_on_fencing
+from tests.status.clusters import cluster
+from tests.tui.sources.test_targets import FailingFencer
+
+STOP = '<lrm_rsc_op operation="stop" operation_key="www_stop_0" rc-code="1" op-status="0" exit-reason="will not die"/>'
+
+
+def fenced(node: str, state: str = "success", ago: float = 0) -> FencingEvent:
+    when = 0 if state == "pending" else int(time.time() - ago)
+    return FencingEvent(node, "reboot", state, "node1", "node1", "pacemaker-controld.7", when)
+
+
+def fencer(*events: FencingEvent, lost: int = 0) -> FailingFencer:
+    root = cluster(lost=lost)
+    root.find("configuration/crm_config//nvpair[@name='stonith-enabled']").set("value", "true")
+    return FailingFencer(LiveSource(NodeSettings()), root, *events)
+
+
+async def test_a_node_that_was_fenced_meanwhile_is_told_with_what_failed_there() -> None:
+    asked = fencer(fenced("node3", ago=5))
+    with pytest.raises(HashellError) as told:
+        async with fail_on_fencing(asked, "stop www"):
+            asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP)
+            asked.events.append(fenced("node2"))
+    said = "stop www: stop of www failed on node2 (Error occurred): will not die, and node2 was fenced as a result"
+    assert told.value.diagnostics[0].text() == said
+    assert "`why node2`" in told.value.diagnostics[0].remedy()
+
+
+async def test_what_was_wanted_or_is_long_over_is_no_loss() -> None:
+    asked = fencer()
+    async with fail_on_fencing(asked, "fence node2", ["node2"]):
+        asked.events += [fenced("node2"), fenced("node3", ago=1000), fenced("node1", "failed")]
+        asked.events.append(replace(fenced("node1"), delegate="a human"))  # who says so has switched nothing off
+
+
+async def test_a_reason_stays_when_the_fencing_ends_late_and_something_else_fails_then() -> None:
+    asked = fencer()
+    reasons = FencingReasons(asked)
+    asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP)
+    (begun,) = await reasons.told([fenced("node2", "pending")])
+    asked.failures = {("node2", "db"): (time.time(), etree.fromstring(STOP.replace("www", "db")))}
+    (ended,) = await reasons.told([fenced("node2")])
+    assert begun.reason == ended.reason and "stop of www failed" in ended.reason
+
+
+async def test_a_node_that_waited_to_be_fenced_is_not_lost_by_what_lets_the_cluster_do_it() -> None:
+    asked = fencer(lost=3)
+    asked.root.find("status/node_state[@id='3']").set("expected", "member")
+    async with fail_on_fencing(asked, "cluster start node2", ["node2"]):
+        asked.events.append(fenced("node3"))
+
+
+@pytest.mark.parametrize(("operation", "client"), [("monitor", "pacemaker-controld.7"), ("stop", "stonith_admin.9")])
+async def test_no_failure_is_the_reason_where_the_cluster_did_not_have_its_node_fenced_for_it(
+    operation: str, client: str
+) -> None:
+    asked = fencer()
+    asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP.replace("stop", operation))
+    (event,) = await FencingReasons(asked).told([replace(fenced("node2"), client=client)])
+    assert not event.reason

@@ -1,0 +1,34 @@
+"""Why a lost node is not fenced, and what is advised."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.text.xml_format import parse
+from hashell.status.why.explain import ResolvingCase
+from hashell.status.why.unavailable_nodes import node_causes
+from tests.stack.pengine.cibs import cib, options, primitive, ran, state
+
+DEVICE = """<primitive id="power" class="stonith" type="fence_x"><instance_attributes id="p">
+<nvpair id="p1" name="pcmk_host_list" value="{}"/></instance_attributes></primitive>"""
+
+
+@pytest.mark.parametrize(
+    ("listed", "quorum", "said", "remedy"),
+    [
+        ("n1", "1", "it is being fenced", ""),
+        ("n2", "1", "no fencing device covers it (make sure it is powered off", "node clearstate n1"),
+        ("n1", "0", "the cluster does not fence it without quorum", "corosync status"),
+    ],
+)
+def test_only_who_has_quorum_is_to_declare_a_node_dead(listed: str, quorum: str, said: str, remedy: str) -> None:
+    text = cib(
+        primitive("web") + DEVICE.format(listed),
+        states=state(1, ran("web"), online=False) + state(2, ran("power")),
+        config=options(stonith_enabled="true"),
+    )
+    root = parse(text)
+    root.set("have-quorum", quorum)
+    case = ResolvingCase(root)
+    (cause,) = node_causes(case, next(node for node in case.ws.nodes if node.name == "n1"))
+    assert said in cause.text and cause.remedy == remedy

@@ -22,7 +22,7 @@ _DEFAULT_OPERATION_TIMEOUT = 20.0
 
 
 class UnsafeTiming(Diagnostic):
-    """A diagnostic for timeouts that could let a resource run twice or prevent fencing from succeeding."""
+    """These timeouts could let a resource run twice or prevent fencing from succeeding."""
 
     code: ClassVar[str] = "H552"
     severity: ClassVar[Severity] = Severity.WARNING

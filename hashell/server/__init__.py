@@ -1,1 +1,1 @@
-"""`hashell serve`: health and role checks for load balancers, the HTTP API and the web console."""
+"""The HTTP server (`hashell serve`): checks for load balancers, the API and the web console."""

@@ -14,7 +14,7 @@ from aiohttp import web
 
 from hashell import api
 from hashell.client.cluster_source import LiveSource
-from hashell.client.hosts import local_hostname
+from hashell.client.hosts import read_local_node_name
 from hashell.server import limits
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.responses import HttpError, convert_error
@@ -46,7 +46,7 @@ class Services:
 
     @property
     def node(self) -> str:
-        return self.source.settings.name or local_hostname()
+        return read_local_node_name(self.source.settings)
 
     def may_change(self, caller: Caller) -> bool:
         return self.allows_changes and caller.token.allows(WRITE)

@@ -61,7 +61,7 @@ def test_one_that_keeps_a_timeout_of_its_own(
     path.touch()
     monkeypatch.setattr(Watchdog, "_call", lambda _self, _request, _value: says)
     watchdog = Watchdog(path, 5)
-    with contextlib.nullcontext() if fits else pytest.raises(OSError, match="cannot be set to 5 s"):
+    with contextlib.nullcontext() if fits else pytest.raises(OSError, match="timeout to 5 s"):
         watchdog.feed()
     assert watchdog.resets_in == says
     watchdog.disarm()

@@ -78,7 +78,7 @@ def test_the_other_order_of_bytes_and_compressed_texts_are_read():
     [
         (header(magic=0x47455420), "magic number 0x47455420"),
         (header(total=2**32 - 1, plain=2**32 - 41), f"4294967295 bytes; the limit is {PRIVILEGED_XML_LIMITS.size}"),
-        (header(total=60, packed=20, plain=2**31), "2147483648 bytes is announced"),
+        (header(total=60, packed=20, plain=2**31), "2147483648 bytes"),
         (header(total=39, offset=40), "contradict"),
         (header(total=50), "contradict"),
         (header(offset=0, total=4), "contradict"),

@@ -8,6 +8,7 @@ import ipaddress
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import TypeVar
 
 from aiohttp import web
@@ -44,7 +45,7 @@ class Services:
     workers: ThreadPoolExecutor = field(default_factory=lambda: ThreadPoolExecutor(limits.WORKERS, "request"))
     queue_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(limits.QUEUED_REQUESTS))
 
-    @property
+    @cached_property
     def node(self) -> str:
         return read_local_node_name(self.source.settings)
 

@@ -159,7 +159,7 @@ def test_a_vote_that_is_not_there_yet_takes_nobody_the_quorum(
     said = _COROSYNC.format(total) if corosync else _ring(total, (1, 2))
     contact.answers["if command -v hashell >/dev/null; then hashell corosync status"] = 0, said.encode()
     read: list[Host] = []
-    monkeypatch.setattr(cluster_join.conffile, "reload", read.append)
+    monkeypatch.setattr(cluster_join.conf_updates, "reload", read.append)
     if joins:
         cluster_join._update_peers(found, conf, force=force)
     else:
@@ -177,7 +177,7 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
         _ring(3, (1, 2, 3, 4) if state == "member" else (1, 2, 3)).encode(),
     )
     read: list[Host] = []
-    monkeypatch.setattr(cluster_join.conffile, "reload", read.append)
+    monkeypatch.setattr(cluster_join.conf_updates, "reload", read.append)
     monkeypatch.setattr(cluster_join, "is_cluster_running", lambda _: False)
 
     def refuse(_: object) -> None:
@@ -245,7 +245,7 @@ def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pi
 def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Else corosync.conf would have one node for all of them."""
     monkeypatch.setattr(cluster_init, "local_hostname", lambda: own)
-    monkeypatch.setattr(cluster_init.conffile, "read_cluster_conf", lambda _: None)
+    monkeypatch.setattr(cluster_init.conf_updates, "read_cluster_conf", lambda _: None)
     monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
     with pytest.raises(HashellError, match=f"has the same host name .debian. as {first}"):
         cluster_init._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)

@@ -92,7 +92,7 @@ def test_a_new_cluster_is_planned_without_a_shell(monkeypatch: pytest.MonkeyPatc
     """By a script, for example, which prints what would be done before it has it done."""
     monkeypatch.setattr(cluster_init, "this_host", lambda: Reached("node1", NodeSettings(), local=True))
     monkeypatch.setattr(cluster_init, "local_hostname", lambda: "node1")
-    monkeypatch.setattr(cluster_init.sshkeys, "need_exchange", lambda *_: True)
+    monkeypatch.setattr(cluster_init.ssh_keys, "need_exchange", lambda *_: True)
     options = Options(name="office", addresses=["192.0.2.11"])
     text = CorosyncText(cluster_init.conf_text([{"node1": "192.0.2.11", "node2": "192.0.2.12"}], options))
     plan = cluster_init.plan(cast(LocalCluster, None), options, text, [Reached("node2", NodeSettings())], None)

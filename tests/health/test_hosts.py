@@ -110,7 +110,7 @@ def test_the_odd_key_is_named_without_its_digest() -> None:
 
 def test_nothing_is_ok_for_all_nodes_while_one_is_unreachable(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
     context = pretend_live(settle(), node1=HOST, node2="no route to host")
-    monkeypatch.setattr(consistency.releases, "query_releases", lambda _: [Release("node1", "1.0.1")])
+    monkeypatch.setattr(consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.0.1")])
     monkeypatch.setattr(hosts, "evaluate", lambda *_: [])
     found = [*hosts.check_hosts(context), *consistency.check_releases(context)]
     assert [(check.state, check.node) for check in found] == [(State.UNKNOWN, "node2")]

@@ -10,7 +10,7 @@ import pytest
 
 PROGRAM = """
 import asyncio, os, sys, time
-from hashell.stack.membership import priority
+from hashell.stack.membership import realtime_priority as priority
 priority._RESTORE_DELAY = 0.0
 
 async def main():

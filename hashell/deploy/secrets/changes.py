@@ -72,7 +72,7 @@ class ClusterSecrets:
             secrets = parameter.find_secrets(planned.root)
             if not secrets:
                 raise failed(
-                    f"no primitive inherits {parameter}",
+                    f"cannot keep {parameter} as a secret: no primitive uses it",
                     "name the primitive that needs the secret",
                     reason="not-a-primitive",
                 )

@@ -190,7 +190,7 @@ class Netlink:
                     if code := -struct.unpack_from("=i", content)[0]:
                         raise OSError(code, os.strerror(code))
                     if broken:
-                        raise OSError(errno.EAGAIN, "the kernel's list changed during the netlink dump")
+                        raise OSError(errno.EAGAIN, "the network configuration changed while it was being read")
                     return
                 yield answer, content
                 if not flags & (_DUMP | _ACKNOWLEDGE):

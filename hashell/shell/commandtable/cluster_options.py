@@ -72,7 +72,7 @@ ADD_REMOTE = (
     _QUIET,
     *_hide(_FORCE),
     Option("-n --name", "the node name", "NAME"),
-    Option("-i --interface", "the address that the cluster connects to", "ADDRESS"),
+    Option("-i --interface", "the address of the remote node", "ADDRESS"),
     Option("-p --port", "the port of the remote node's daemon", "PORT"),
 )
 REMOVE_REMOTE = (YES, _QUIET, _FORCE)
@@ -89,7 +89,10 @@ UPGRADE = (
     Option("--install", "install this host's release from the package repository"),
 )
 _SITES = Option("-s --clusters", "the sites, as NAME=IP separated by blanks", "SITES")
-_NEW_GEO = (Option("-t --tickets", "the tickets", "TICKETS"), Option("-a --arbitrator", "the arbitrator", "HOST"))
+_NEW_GEO = (
+    Option("-t --tickets", "the names of the tickets that booth manages", "TICKETS"),
+    Option("-a --arbitrator", "the host that breaks ties between sites", "HOST"),
+)
 GEO_INIT = (_SITES, *_NEW_GEO, *_hide(_CONTACT, YES, _QUIET))
 GEO_JOIN = (_SITES, _CONTACT, *_hide(*_NEW_GEO, YES, _QUIET))
 GEO_ARBITRATOR = (_CONTACT, *_hide(_SITES, *_NEW_GEO, YES, _QUIET))

@@ -151,7 +151,7 @@ class ControllerDaemon(Daemon[Controller]):
         )
 
     def make_core(self) -> Controller:
-        log.info("node %s (%d)", self.link.name, self.link.nodeid)
+        log.info("starting the controller on node %s (id %d)", self.link.name, self.link.nodeid)
         properties = {"dc-version": _DC_VERSION, "cluster-infrastructure": "corosync"}
         if self.link.cluster_name:
             properties["cluster-name"] = self.link.cluster_name

@@ -47,7 +47,7 @@ def check_clock() -> None:
     except FileNotFoundError:
         return  # a kernel without time namespaces
     if any(int(number) for line in offsets.splitlines() for number in line.split()[1:]):
-        raise OSError(errno.ENOTSUP, "a time namespace has shifted the clock")
+        raise OSError(errno.ENOTSUP, "hashelld runs in a time namespace, so its clock differs from the kernel's")
 
 
 def address_key(address: str) -> bytes:

@@ -9,7 +9,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CmapClient
 from hashell.stack.wire.corosync.cmap import MAP_ICMAP, MAP_STATS, CmapType, CmapValue
-from hashell.status.ring.membership_queries import connected
+from hashell.status.membership.membership_queries import connected
 
 _MAPS = {"icmap": MAP_ICMAP, "stats": MAP_STATS}
 _ABBREVIATIONS = {CmapType.FLOAT: "flt", CmapType.DOUBLE: "dbl", CmapType.STRING: "str", CmapType.BINARY: "bin"}

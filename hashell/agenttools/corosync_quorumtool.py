@@ -11,7 +11,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import votequorum
 from hashell.stack.wire.corosync.clients import CfgClient, VotequorumClient
 from hashell.stack.wire.corosync.votequorum import InfoReply, NodelistEvent
-from hashell.status.ring.membership_queries import connected, node_list
+from hashell.status.membership.membership_queries import connected, node_list
 
 _NOT_QUORATE = 2
 _TIMEOUT = 30.0

@@ -15,7 +15,7 @@ from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.crmd.client import CrmdClient
-from hashell.status.ring.membership_queries import connected
+from hashell.status.membership.membership_queries import connected
 
 _DEFAULT_TIMEOUT = 30.0
 

@@ -18,7 +18,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.status.ring.membership_queries import connected
+from hashell.status.membership.membership_queries import connected
 
 _TOOL = "dlm_stonith"
 _TIMEOUT = 300.0

@@ -24,7 +24,7 @@ from hashell.model.query.agents import read_agent
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.ring.membership_queries import node_list, read_map
+from hashell.status.membership.membership_queries import node_list, read_map
 
 METADATA = """<?xml version="1.0"?>
 <resource-agent name="fence_lease" shortdesc="Fence agent that relies on expired fencing leases">

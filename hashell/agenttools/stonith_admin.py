@@ -24,7 +24,7 @@ from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.status.board.build import build_board
 from hashell.status.crm_mon.fencing import describe_event, fence_event
-from hashell.status.ring.membership_queries import connected
+from hashell.status.membership.membership_queries import connected
 
 _TOOL = "stonith_admin"
 _ACTIONS = {"fence": "off", "reboot": "reboot", "unfence": "on"}

@@ -13,10 +13,10 @@ from hashell.status.board.acl_filter import is_partial
 from hashell.status.board.fencing_problems import STARTING
 from hashell.status.fencing_reasons import ask_fencing_history
 from hashell.status.history.replay import replay_of
-from hashell.status.ring.advice import CANNOT_JOIN
-from hashell.status.ring.lease import expected_lease
-from hashell.status.ring.membership_queries import read_excluded_nodes, read_membership, voters_of
-from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
+from hashell.status.membership.advice import CANNOT_JOIN
+from hashell.status.membership.lease import expected_lease
+from hashell.status.membership.membership_queries import read_excluded_nodes, read_membership, voters_of
+from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.why import build_explanation
 from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes

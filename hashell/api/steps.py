@@ -13,8 +13,8 @@ from hashell.client.diagnostics import failed
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
+from hashell.status.membership.lease import read_expired_leases
 from hashell.status.remote_address_changes import find_readdressed_remotes, warning
-from hashell.status.ring.lease import read_expired_leases
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.impact import describe_disconnect_risk, predict_maintenance_end
 from hashell.status.simulation.plans import Plan

@@ -23,6 +23,9 @@ from hashell.client.hosts import (
     this_host,
 )
 from hashell.deploy import node
+from hashell.deploy.corosync import conf_updates
+from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.machines import scheduling_latency, ssh_keys
@@ -31,9 +34,6 @@ from hashell.deploy.machines.system_integration import NODE_SECONDS, START, enab
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
-from hashell.deploy.ring import conf_updates
-from hashell.deploy.ring.conf_validation import validate_conf
-from hashell.deploy.ring.quorum_device import server_setup_step, strip_login
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup

@@ -29,6 +29,8 @@ from hashell.client.hosts import (
     this_host,
 )
 from hashell.deploy import node
+from hashell.deploy.corosync import certificates, conf_updates
+from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
@@ -38,8 +40,6 @@ from hashell.deploy.machines.system_integration import enable_running, prepare
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.ring import certificates, conf_updates
-from hashell.deploy.ring.conf_validation import validate_conf
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host

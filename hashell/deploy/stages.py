@@ -8,6 +8,7 @@ from functools import partial
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, local_hostname, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import cluster_init
+from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.deploy.events import ProgressCallback, mark_changed, note
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
@@ -16,7 +17,6 @@ from hashell.deploy.machines.system_integration import is_firewall_open, open_fi
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
-from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.settings import NodeSettings
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.status.crm_mon.report_input import Facts
-    from hashell.status.ring.view import RingView, Votes
+    from hashell.status.membership.view import RingView, Votes
 
 PREFIX = "ha_cluster_"
 

@@ -18,7 +18,7 @@ from hashell.exporter.programs import find_program
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.report_input import gather
 from hashell.status.listing.display_options import Display
-from hashell.status.ring.status_collector import read_ring
+from hashell.status.membership.status_collector import read_ring
 
 # Timeout in seconds for each source, which bounds the duration of a scrape.
 COLLECTOR_TIMEOUT = 5.0

@@ -13,7 +13,7 @@ from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.eligible_nodes import find_missing_replicas
-from hashell.status.ring.lease import uses_dlm
+from hashell.status.membership.lease import uses_dlm
 
 _HEALTHY = {
     "cluster": "there is a DC and quorum, and fencing is enabled",

@@ -10,12 +10,12 @@ from shlex import quote
 from hashell.client.hosts import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.nodes import Nodes
+from hashell.deploy.corosync.conf_drift import detect_conf_drift
 from hashell.deploy.migration import version_skew
-from hashell.deploy.ring.conf_drift import detect_conf_drift
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.cib.secret_references import required_secrets
-from hashell.status.ring.peer_diagnosis import find_authkey
+from hashell.status.membership.peer_diagnosis import find_authkey
 
 _REMOTE_KEY = Path("/etc/pacemaker/authkey")
 

@@ -18,8 +18,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.board.build import read_board, read_full_status, read_with_ring
 from hashell.status.eligible_nodes import find_eligible_nodes
-from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
-from hashell.status.ring.status_collector import read_ring
+from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
+from hashell.status.membership.status_collector import read_ring
 
 _HOST_TIMEOUT = 15.0
 

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.voter import nodes_to_ask
-from hashell.deploy.ring.removed_node import detect_local_removal
+from hashell.deploy.corosync.removed_node import detect_local_removal
 from hashell.health import cib_checks, consistency, failover, fence_devices, fencing, hosts, network
 from hashell.health.context import Context, Scope
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
-from hashell.status.ring.errors import translate_errors
+from hashell.status.membership.errors import translate_errors
 
 #: By the id under which a check is reported if it cannot be completed.
 _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {

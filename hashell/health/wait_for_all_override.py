@@ -20,9 +20,9 @@ from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
 from hashell.status.board.build import read_board, read_node_state
 from hashell.status.board.views import Board
-from hashell.status.ring.errors import translate_errors
-from hashell.status.ring.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of
-from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
+from hashell.status.membership.errors import translate_errors
+from hashell.status.membership.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of
+from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.simulation.plans import plan_of
 
 _TIMEOUT = 120.0

@@ -21,7 +21,7 @@ from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
 from hashell.status.local_roles import LocalRoles, read_local_roles
-from hashell.status.ring.membership_queries import connected
+from hashell.status.membership.membership_queries import connected
 
 #: What a stopped or hung daemon can raise in its client.
 DAEMON_ERRORS = (HashellError, IpcError, CibError, CorosyncError, Denied, OSError)

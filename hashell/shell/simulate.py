@@ -212,7 +212,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
     import asyncio
 
     from hashell.client.cluster_source import LiveSource, find_source
-    from hashell.status.ring.lease import expected_lease
+    from hashell.status.membership.lease import expected_lease
 
     source = source or find_source()
     if not isinstance(source, LiveSource):

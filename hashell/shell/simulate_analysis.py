@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.view import RingView
     from hashell.status.simulation.fault_tolerance import Outcome
 
 _FORMS = ("text", "json", "xml")
@@ -79,7 +79,7 @@ def _read_membership(options: argparse.Namespace) -> RingView | None:
     import asyncio
 
     from hashell.client.cluster_source import LiveSource, find_source
-    from hashell.status.ring.status_collector import read_ring
+    from hashell.status.membership.status_collector import read_ring
 
     if options.xml_file is not None or options.xml_pipe or options.node_up or options.quorum:
         return None

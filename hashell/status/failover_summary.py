@@ -14,7 +14,7 @@ from hashell.model.values.scalars import integer
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.ring.lease import LeaseView
+    from hashell.status.membership.lease import LeaseView
 
 # Seconds for dispatching actions and collecting their results, excluding agent run time.
 _DISPATCH_SECONDS = 0.1

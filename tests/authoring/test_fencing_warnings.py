@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.authoring.fencing_warnings import check_fencing_loss
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 NODES = "node n1\nnode n2\n"
 

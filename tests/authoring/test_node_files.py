@@ -13,7 +13,7 @@ from hashell.client.hosts import Host
 from hashell.grammar.checks.files import check_files_exist, check_interfaces_exist
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 FILES = {"here": "/srv/here", "there": "/srv/it's there"}
 

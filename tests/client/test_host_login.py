@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import parse_ssh_host
-from hashell.deploy.ring.quorum_device import strip_login
+from hashell.deploy.corosync.quorum_device import strip_login
 from hashell.model.diagnostics import HashellError
 
 

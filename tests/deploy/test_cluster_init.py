@@ -14,18 +14,18 @@ from hashell.client.hosts import Host, is_local_address
 from hashell.deploy import cluster_init, cluster_join, node
 from hashell.deploy.cluster_init import conf_text, ensure_authkey
 from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.machines.addresses import check_address_free
 from hashell.deploy.options import Options
-from hashell.deploy.ring.conf_validation import validate_conf
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup_options import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
-from hashell.status.ring.output import status_json
-from hashell.status.ring.view import RingView, Votes
+from hashell.status.membership.output import status_json
+from hashell.status.membership.view import RingView, Votes
 from tests.deploy.machines.test_system_integration import Machine
 from tests.hashellcommand import parse_words
 

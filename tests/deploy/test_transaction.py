@@ -18,11 +18,11 @@ from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.hosts import Host
 from hashell.deploy import cluster_join, cluster_remove, lock, node, peer_cib, snapshot
 from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.corosync import certificates, conf_updates, quorum_device
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.ring import certificates, conf_updates, quorum_device
 from hashell.deploy.sbd import fencing, rollout
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted

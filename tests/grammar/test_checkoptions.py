@@ -6,7 +6,7 @@ import pytest
 
 from hashell.grammar.checks.semantic import check_objects
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 
 @pytest.mark.parametrize(("newer", "older"), NEWER_NAMES.items())

@@ -24,7 +24,7 @@ from hashell.model.query import CibQuery
 from hashell.ra import tool_launchers
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.status.ring.lease import LeaseView
+from hashell.status.membership.lease import LeaseView
 from tests.health.conftest import Settle
 
 HOST = Host("node1", NodeSettings(), local=True)

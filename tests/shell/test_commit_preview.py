@@ -15,7 +15,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.shell.commit_preview import warn_of_duplicate_starts
 from hashell.shell.execute import run_line
 from hashell.shell.session import Session
-from hashell.status.ring.lease import LeaseView
+from hashell.status.membership.lease import LeaseView
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 from tests.stack.crmd.remote.remotecluster import cluster

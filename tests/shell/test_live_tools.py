@@ -18,7 +18,7 @@ from hashell.model.release import VERSION
 from hashell.shell.session import Session
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.records import Records
-from hashell.status.ring.membership_queries import NodeVotes, Quorum
+from hashell.status.membership.membership_queries import NodeVotes, Quorum
 from tests.hashellcommand import Result
 from tests.patience import DEADLINE
 
@@ -192,7 +192,7 @@ def test_no_single_command_takes_the_last_node_from_a_service_unasked(line: str)
 def test_a_node_that_takes_quorum_along_is_not_stopped_unasked() -> None:
     votes = [NodeVotes(1, "node1", 1, "member"), NodeVotes(2, "node2", 1, "member"), NodeVotes(3, "node3", 1, "dead")]
     three = Quorum(quorate=True, expected=3, total=2, needed=2, nodes=votes)
-    with patch("hashell.status.ring.membership_queries.quorum", AsyncMock(return_value=three)):
+    with patch("hashell.status.membership.membership_queries.quorum", AsyncMock(return_value=three)):
         run("configure", "property", "no-quorum-policy=stop")
         try:
             refused = run("cluster", "stop", "node2")

@@ -16,7 +16,7 @@ from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
-from hashell.status.ring.lease import LeaseView
+from hashell.status.membership.lease import LeaseView
 from tests.hashellcommand import Hashell
 from tests.model.lease_policy.test_coverage import cib
 from tests.status.clusters import cluster

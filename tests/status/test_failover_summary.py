@@ -12,7 +12,7 @@ from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.report_input import facts_of
 from hashell.status.failover_summary import changed_takeovers, takeovers
 from hashell.status.listing.display_options import Display
-from hashell.status.ring.lease import LeaseView
+from hashell.status.membership.lease import LeaseView
 from hashell.status.why import explain
 from tests.model.lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from hashell.grammar.checks.start_order import ids_with_ancestors
 from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.constraint_text.dependencies import links_in
 from hashell.grammar.diagnostics import AbsentAgent, AbsentFile, NoNetwork
 from hashell.grammar.edit.nvpairs import set_parameter
-from hashell.grammar.sentences.dependencies import links_in
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

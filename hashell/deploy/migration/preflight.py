@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 
 from hashell.client.diagnostics import CommandFailed, Note, Warned
+from hashell.deploy.corosync.conf_validation import conf_warnings, validate_conf
 from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.stack_control import HASHELL, Stack
-from hashell.deploy.ring.conf_validation import conf_warnings, validate_conf
 from hashell.grammar.cib import Cib, object_id
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.cib.node_kinds import remote_nodes

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, parse_ssh_host
+from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
@@ -22,7 +23,6 @@ from hashell.deploy.remotes import connection, credentials, fencing, remote_host
 from hashell.deploy.remotes.credentials import Credentials
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.deploy.remotes.settings import PORT, Settings
-from hashell.deploy.ring.conf_updates import read_cluster_conf
 from hashell.deploy.secrets.provisioning import plan_provisioning
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field

@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.grammar.checks.start_order import has_constraint_path, ids_with_ancestors, starts_before
 from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.constraint_text.dependencies import Link, links_in
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
-from hashell.grammar.sentences.dependencies import Link, links_in
 from hashell.model.cib.node_kinds import remote_nodes
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from lxml import etree
 
 from hashell.grammar.checks.start_order import ids_with_ancestors, starts_before
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.constraint_text.dependencies import links_in
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.sentences.dependencies import links_in
 
 Element = etree._Element
 _MAPPED = "/dev/mapper/"

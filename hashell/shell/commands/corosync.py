@@ -18,7 +18,7 @@ from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.local_files import read_text
 
 if TYPE_CHECKING:
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.view import RingView
 
 T = TypeVar("T")
 
@@ -46,7 +46,7 @@ def _settings(session: Session) -> NodeSettings:
 
 def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
-    from hashell.status.ring.errors import translate_errors
+    from hashell.status.membership.errors import translate_errors
 
     with translate_errors():
         return session.run(work)
@@ -54,7 +54,7 @@ def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
 
 def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
     """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
-    from hashell.status.ring.membership_queries import read_map
+    from hashell.status.membership.membership_queries import read_map
 
     settings = _settings(session)
     if settings.embedded:
@@ -72,7 +72,7 @@ def has_fence_race(session: Session) -> bool:
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
-    from hashell.status.ring.membership_queries import node_list
+    from hashell.status.membership.membership_queries import node_list
 
     return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
 
@@ -86,12 +86,12 @@ def status(session: Session, words: list[str]) -> None:
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
-        from hashell.status.ring import output
+        from hashell.status.membership import output
 
         view = _view(session, settings)
         session.out({"text": output.status_text, "json": output.status_json, "xml": output.status_xml}[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
-            from hashell.deploy.ring.removed_node import detect_local_removal
+            from hashell.deploy.corosync.removed_node import detect_local_removal
 
             removed = detect_local_removal(session.environ())
             session.tell(*([removed] if removed is not None else []))
@@ -103,28 +103,28 @@ def status(session: Session, words: list[str]) -> None:
 
 
 def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
-    from hashell.deploy.ring.quorum_device import server_status
+    from hashell.deploy.corosync.quorum_device import server_status
 
     session.out(server_status(all_hosts(session.environ())))
 
 
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
-    from hashell.status.ring import output
-    from hashell.status.ring.token_tuning import propose
+    from hashell.status.membership import output
+    from hashell.status.membership.token_tuning import propose
 
     proposal = propose(_view(session, _settings(session)))
     session.out({"text": output.tune_text, "json": output.tune_json, "xml": output.tune_xml}[form](proposal))
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:
-    from hashell.status.ring.status_collector import collect
+    from hashell.status.membership.status_collector import collect
 
     return query_membership(session, collect(settings))
 
 
 def _print_quorum(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.ring.membership_queries import quorum, read_membership
+    from hashell.status.membership.membership_queries import quorum, read_membership
 
     found = query_membership(session, quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
@@ -139,8 +139,8 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
 
 def _print_qdevice(session: Session, settings: NodeSettings) -> None:
     """Print this node's quorum device configuration, and whether the device is voting."""
-    from hashell.deploy.ring.quorum_device import require_device
-    from hashell.status.ring.membership_queries import device_votes
+    from hashell.deploy.corosync.quorum_device import require_device
+    from hashell.status.membership.membership_queries import device_votes
 
     text = require_device(all_hosts(session.environ()))
     votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, device_votes(settings))]
@@ -158,7 +158,7 @@ def _print_qdevice(session: Session, settings: NodeSettings) -> None:
 
 
 def _print_cpg(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.ring.membership_queries import processes
+    from hashell.status.membership.membership_queries import processes
 
     for one in query_membership(session, processes(settings)):
         session.out(f"{one.group:<24} {one.node}  pid {one.pid}")
@@ -177,7 +177,7 @@ def get(session: Session, words: list[str]) -> None:
     if values := CorosyncText(own_host(session).conf()).get(words[0]):
         session.out("\n".join(values))
         return
-    from hashell.status.ring.membership_queries import read_map
+    from hashell.status.membership.membership_queries import read_map
 
     found = query_membership(session, read_map(_settings(session), prefix=words[0]))
     if not found:
@@ -187,17 +187,17 @@ def get(session: Session, words: list[str]) -> None:
 
 def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object]:
     """Return the sections of corosync.conf as the membership daemon has loaded them."""
-    from hashell.status.ring.membership_queries import read_map
+    from hashell.status.membership.membership_queries import read_map
 
     sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
     return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
 
 
 def reload(session: Session, words: list[str]) -> None:
-    from hashell.deploy.ring.conf_updates import check_files, restart_hint
+    from hashell.deploy.corosync.conf_updates import check_files, restart_hint
     from hashell.shell.timeout_checks import warn_of_unsafe_timing
-    from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
-    from hashell.status.ring import membership_queries
+    from hashell.stack.corosyncconf.non_reloadable_options import find_pending_restart_keys
+    from hashell.status.membership import membership_queries
 
     settings = _settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}

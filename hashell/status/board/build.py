@@ -60,7 +60,7 @@ from hashell.status.overwritten_start_records import LEAVING, restore_start_reco
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
-    from hashell.status.ring.lease import LeaseView
+    from hashell.status.membership.lease import LeaseView
 
 
 def read_status(

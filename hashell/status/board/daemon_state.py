@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field, replace
 from hashell.status.board.hung_controller import AGAIN_SECONDS, ANSWER_SECONDS
-from hashell.status.ring.absent_nodes import Membership
+from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
-    from hashell.status.ring.lease import LeaseView
-    from hashell.status.ring.node_list_comparison import NodeLists
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.node_list_comparison import NodeLists
+    from hashell.status.membership.view import RingView
 
 
 @dataclass(frozen=True)
@@ -65,8 +65,8 @@ async def _query_concurrently(cluster: Cluster) -> DaemonState:
     import asyncio  # these imports would double the time to show the status of a CIB file
     import contextlib
 
-    from hashell.status.ring.lease import lease_of
-    from hashell.status.ring.membership_queries import (
+    from hashell.status.membership.lease import lease_of
+    from hashell.status.membership.membership_queries import (
         RING_QUERY_TIMEOUT,
         node_lists_of,
         read_excluded_nodes,

@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.values.ids import base_name
 from hashell.status.board.fencing_problems import STARTING
 from hashell.status.board.problem import Problem
-from hashell.status.ring.absent_nodes import Membership
+from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet

@@ -28,7 +28,7 @@ from hashell.status.board.missing_nodes import explain_absences
 from hashell.status.board.problem import Problem, abbreviate_names
 from hashell.status.board.upgrade_problems import describe_rolling_step, find_mixed_cluster_problems
 from hashell.status.board.views import Board, NodeView, ResourceView
-from hashell.status.ring.advice import CANNOT_JOIN
+from hashell.status.membership.advice import CANNOT_JOIN
 
 # Maximum number of names listed; the rest are counted.
 _NAMES = 12

@@ -17,8 +17,8 @@ from hashell.status.listing.attributes import expected_value, shown_attributes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet
-    from hashell.status.ring.lease import LeaseView
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.view import RingView
 
 
 @dataclass(frozen=True)

@@ -15,15 +15,15 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
 from hashell.model.agent_result_codes import OcfCode, describe_exit_code
 from hashell.model.rolling_upgrade_markers import RollingMarker
-from hashell.status.ring.absent_nodes import Membership
+from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from hashell.client.fencing.coverage import FencingGap
     from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.board.problem import Problem
-    from hashell.status.ring.lease import LeaseView
-    from hashell.status.ring.node_list_comparison import NodeLists
+    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.node_list_comparison import NodeLists
 
 
 # Roles in which a resource provides no service.

@@ -23,8 +23,8 @@ from hashell.status.board.daemon_state import daemon_state_from_ring
 from hashell.status.board.pending_starts import with_pending_starts
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.board.views import Board, ResourceView
-from hashell.status.ring.lease import LeaseView
-from hashell.status.ring.view import RingView
+from hashell.status.membership.lease import LeaseView
+from hashell.status.membership.view import RingView
 
 # The fraction of changed histories above which a full read is just as fast.
 _MANY = 0.2

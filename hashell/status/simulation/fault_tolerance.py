@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.board.views import Board
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.view import RingView
 
 # Suffix to a clone's name that denotes its promoted role.
 PROMOTED = " (promoted)"

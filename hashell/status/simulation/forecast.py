@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.stack.pengine.transition_summary import ResourceChange
 from hashell.status.live.stream_frames import decode_ring
-from hashell.status.ring.view import RingView
+from hashell.status.membership.view import RingView
 from hashell.status.simulation.cleared_failures import schedule_after_cleanup
 from hashell.status.simulation.fault_tolerance import Survival, rank
 from hashell.status.simulation.fault_tolerance_report import table_lines

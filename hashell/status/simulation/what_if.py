@@ -20,8 +20,8 @@ from hashell.status.times import host_now
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.status.ring.lease import LeaseView
-    from hashell.status.ring.view import RingView
+    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.view import RingView
 
 
 @dataclass(frozen=True)

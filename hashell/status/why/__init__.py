@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.status.ring.lease import LeaseView
+    from hashell.status.membership.lease import LeaseView
 
 
 def explain(cib: _Element, *words: str, form: str = "text", **state: Any) -> list[str]:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing.devices import targets_of
-from hashell.grammar.sentences.conditions import condition_text
+from hashell.grammar.constraint_text.conditions import condition_text
 from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine.decision_log import Entry, Kind

@@ -22,8 +22,8 @@ from hashell.model.lease_policy.early_failover import running_histories
 from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.status.board.build import build_board
-from hashell.status.ring.lease import read_expired_leases
-from hashell.status.ring.view import RingView
+from hashell.status.membership.lease import read_expired_leases
+from hashell.status.membership.view import RingView
 from hashell.status.simulation.cleared_failures import without_failures
 from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.fault_tolerance import Survival

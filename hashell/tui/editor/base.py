@@ -23,7 +23,7 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.problem import abbreviate_names
-from hashell.status.ring.lease import read_expired_leases
+from hashell.status.membership.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.colours import difference_text, word_styles

@@ -8,18 +8,18 @@ from functools import partial
 
 from lxml import etree
 
+from hashell.authoring.constraint_forms.constraint_sentence import Sentence, new_rule, rule_of
 from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.containers import sort_by_start_order
 from hashell.authoring.forms.factory import form_of
-from hashell.authoring.sentences.constraint_sentence import Sentence, new_rule, rule_of
 from hashell.client.cluster_source import LiveSource
 from hashell.client.fence_probe import probe_device_in_cluster
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.sentences.dependencies import sentences_in
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.add_dialog import AddBox, agents_of
 from hashell.tui.editor.base import StudioBase

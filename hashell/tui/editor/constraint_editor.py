@@ -11,8 +11,8 @@ from textual.message import Message
 from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
+from hashell.authoring.constraint_forms.constraint_sentence import MORE, Sentence
 from hashell.authoring.forms.field import Choice, Field
-from hashell.authoring.sentences.constraint_sentence import MORE, Sentence
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.themes import palette

@@ -16,7 +16,7 @@ from textual.strip import Strip
 from textual.widgets import Static
 
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.sentences.dependencies import sentences_in
+from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.tui.editor.graph.drawing import Drawing, DrawnEdge, GraphItem, draw
 from hashell.tui.themes import palette
 from hashell.tui.widgets.key_hints import KeyLine

@@ -10,7 +10,7 @@ from hashell.authoring.draft.config_tree import Entry
 from hashell.client.fencing.coverage import find_fencing_gaps
 from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.sentences.dependencies import links_in, sentences_in
+from hashell.grammar.constraint_text.dependencies import links_in, sentences_in
 from hashell.model.values.ids import base_name
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.tui.editor.fencing_page import summarize_fencing

@@ -26,7 +26,7 @@ from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, fa
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
 from hashell.status.fencing_reasons import FencingWatch
-from hashell.status.ring.lease import read_expired_leases
+from hashell.status.membership.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
 from hashell.tui.cluster_view import ClusterView

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from hashell.lightclass import dataclass, replace
 from hashell.status.board.views import Board
-from hashell.status.past.timeline_entries import Kind, TimelineEntry, mention_pattern
+from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, mention_pattern
 from hashell.tui.screens.pick_list import Item
 
 _KINDS = {

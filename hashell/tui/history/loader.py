@@ -14,8 +14,8 @@ from typing import Any
 from hashell.client.cluster_source import FileSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
-from hashell.status.past.service import decode_entry
-from hashell.status.past.timeline_entries import TimelineEntry
+from hashell.status.timeline.service import decode_entry
+from hashell.status.timeline.timeline_entries import TimelineEntry
 from hashell.tui.sources.targets import MonitorTarget
 
 # Maximum length of a line from the child process, in bytes.
@@ -53,7 +53,7 @@ class HistoryLoader:
         """Load the history since `start`, and serve queries until cancelled."""
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
-            *python_command("hashell.status.past.service"),
+            *python_command("hashell.status.timeline.service"),
             env=with_hashell_pythonpath(os.environ),
             stdin=asyncio.subprocess.PIPE,
             stdout=asyncio.subprocess.PIPE,

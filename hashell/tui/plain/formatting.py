@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from hashell.grammar.sentences.dependencies import sentences_in
+from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.board.pending_starts import group_pending_starts

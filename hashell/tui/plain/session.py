@@ -18,7 +18,7 @@ from hashell.model.secrets import redact_configuration
 from hashell.status.board.notices import format_problem_count
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.ring.lease import expected_lease
+from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.why.details import DetailReport, build_node_details, build_resource_details
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change

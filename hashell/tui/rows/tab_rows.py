@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from hashell.client.fencing.history import FencingEvent
-from hashell.grammar.sentences.dependencies import sentences_in
+from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot, TicketView
 from hashell.status.board.views import Board
 from hashell.status.history.operation_statistics import AgentTimes, OperationLog
-from hashell.status.ring.view import RingView
+from hashell.status.membership.view import RingView
 from hashell.tui.widgets.grid import Row
 
 _BARS = "▁▂▃▄▅▆▇█"

@@ -22,7 +22,7 @@ from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_contr
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.live.stream_frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
-from hashell.status.ring.view import RingView
+from hashell.status.membership.view import RingView
 
 PREFIX = "ssh:"
 # Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the

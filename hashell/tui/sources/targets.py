@@ -39,9 +39,9 @@ from hashell.status.fencing_reasons import FencingReasons
 from hashell.status.history.replay import Replay, replay_in, replay_of
 from hashell.status.live.hung_controller_watch import ControllerWatch
 from hashell.status.live.snapshot_reader import Reader
-from hashell.status.ring.lease import LeaseView, lease_of
-from hashell.status.ring.status_collector import read_ring
-from hashell.status.ring.view import RingView
+from hashell.status.membership.lease import LeaseView, lease_of
+from hashell.status.membership.status_collector import read_ring
+from hashell.status.membership.view import RingView
 from hashell.tui.changes.executor import ChangeExecutor, ClusterChangeExecutor
 from hashell.tui.sources.feed import SnapshotSource
 from hashell.tui.sources.health_watch import HealthWatch

@@ -6,7 +6,7 @@ from hashell.authoring.draft.draft import Finding
 from hashell.authoring.draft.unstartable_resources import find_unstartable, with_unstartable_stopped
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
 from hashell.status.simulation.forecast import node_loss_table
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 TEXT = """primitive disk Dummy
 primitive vip IPaddr2 params ip=10.1.2.3

@@ -32,7 +32,7 @@ from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
 from hashell.tui.changes.preview import forecast_command
 from hashell.tui.editor.object_status import describe_fencing
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 

@@ -10,7 +10,7 @@ from hashell.client.fencing.devices import (
     latest_device_result,
     suggest_device_command,
 )
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 DEVICES = """\
 node 1: node1 attributes rack=a

@@ -15,7 +15,7 @@ from hashell.grammar.checks.addresses import (
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.text.xml_format import parse
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 SERVER = "primitive web ocf:hashell:webserver params listenaddress="
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.checks.clones import check_unsafe_clones
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 VIP = "primitive vip IPaddr2 params ip=192.0.2.9"
 DISK = "primitive disk Filesystem params device=/dev/sdb1 directory=/srv fstype"

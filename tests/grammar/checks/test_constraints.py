@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.checks.constraints import check_contradictions, check_ineffective_orders
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 BASE = """\
 primitive a ocf:pacemaker:Dummy

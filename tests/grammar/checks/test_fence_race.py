@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.checks.fence_race import has_fence_race
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 DEVICE = "primitive power stonith:fence_x"
 

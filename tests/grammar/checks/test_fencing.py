@@ -8,7 +8,7 @@ from hashell.authoring.agents import build_agent_info
 from hashell.grammar.agents import AgentInfo, NoAgents
 from hashell.grammar.checks.fencing import check_device_addresses, check_host_lists
 from hashell.ra.catalogue import known_metadata
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 
 class Recorded(NoAgents):

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.status.simulation.plans import schedule_cib
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.hashellcommand import Hashell
 
 PRIMITIVES = "".join(f"primitive {name} ocf:pacemaker:Dummy op monitor interval=10s\n" for name in "abcde")

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.grammar.agents import AgentInfo, NoAgents, Parameter
 from hashell.grammar.checks.storage_order import check_storage_order
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 FS = "primitive fs Filesystem params device=/dev/data/web directory=/srv/web/ fstype=ext4\n"
 VG = "primitive vg LVM-activate params vgname=data vg_access_mode=system_id\n"

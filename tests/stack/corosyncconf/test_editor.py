@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.ring.conf_validation import validate_conf
+from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.nodes import read_nodes

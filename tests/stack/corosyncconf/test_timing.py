@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.ring.conf_validation import conf_warnings, validate_conf
+from hashell.deploy.corosync.conf_validation import conf_warnings, validate_conf
 from hashell.stack.corosyncconf.diagnostics import ShortPings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.template import generate_corosync_conf

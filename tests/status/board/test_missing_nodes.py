@@ -6,7 +6,7 @@ import pytest
 
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board, NodeView
-from hashell.status.ring.absent_nodes import Absence, Membership
+from hashell.status.membership.absent_nodes import Absence, Membership
 
 NODES = (NodeView("a", "1", "online"), NodeView("b", "2", "offline"))
 

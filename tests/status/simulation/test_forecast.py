@@ -17,7 +17,7 @@ from hashell.status.simulation.status_recorder import as_if_up
 from hashell.status.times import host_now
 from hashell.tui.editor.review_text import review_text
 from hashell.tui.editor.scheduler_preview import SimulationProcess
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter
 from tests.status.simulation.forecasts import predict

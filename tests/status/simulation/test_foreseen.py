@@ -7,7 +7,7 @@ from copy import deepcopy
 import pytest
 from lxml import etree
 
-from hashell.status.ring.lease import LeaseView
+from hashell.status.membership.lease import LeaseView
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.what_if import lose_node
 from hashell.status.why.explain import explain_resource

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from hashell.model.text.xml_format import parse
-from hashell.status.past.transition_entries import summarize_plan
 from hashell.status.simulation.effects import effects
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.plans import plan_of
+from hashell.status.timeline.transition_entries import summarize_plan
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 
 

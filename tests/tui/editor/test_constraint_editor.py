@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from textual.widgets import OptionList, Static
 
-from hashell.authoring.sentences.constraint_sentence import MORE, new_rule, rule_of
+from hashell.authoring.constraint_forms.constraint_sentence import MORE, new_rule, rule_of
 from hashell.grammar.configuration import Configuration
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.object_editor import Editor
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.tui.editor.alone import alone
 from tests.tui.stage import press
 

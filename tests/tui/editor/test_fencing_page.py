@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.client.fencing.device_check import FenceTest
 from hashell.tui.editor.fencing_page import FencingPage
 from hashell.tui.widgets.grid import Grid
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.tui.editor.alone import alone
 from tests.tui.stage import press
 

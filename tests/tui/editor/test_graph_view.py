@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.grammar.configuration import Configuration
 from hashell.tui.editor.graph.drawing import draw
 from hashell.tui.editor.graph_view import GraphCanvas, GraphView
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 from tests.tui.editor.alone import alone
 from tests.tui.stage import drawn, press
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.grammar.checks.semantic import check
 from hashell.tui.editor.keys import with_editor_keys
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 FAULTY = """
 primitive vip IPaddr2 params ip=192.0.2.9 op monitor interval=10s

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.tui.rows.constraint_rows import constraint_rows
-from tests.grammar.sentences.constraints import configured
+from tests.grammar.constraint_text.constraints import configured
 
 
 def test_a_group_is_there_beside_the_constraints() -> None:

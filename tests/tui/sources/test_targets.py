@@ -16,7 +16,7 @@ from hashell.settings import NodeSettings
 from hashell.status.board.build import build_board
 from hashell.status.board.daemon_state import DaemonState
 from hashell.status.board.problems import problems_of
-from hashell.status.ring.view import RingView
+from hashell.status.membership.view import RingView
 from hashell.tui.rows.tab_rows import fencing_rows
 from hashell.tui.sources import targets
 from hashell.tui.sources.targets import LiveSnapshotSource

@@ -9,9 +9,9 @@ from pathlib import Path
 from hashell.authoring.input_files import read_source_bytes
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts
+from hashell.deploy.corosync import conf_updates
+from hashell.deploy.corosync.conf_validation import conf_warnings
 from hashell.deploy.plan import Plan, execute_plan
-from hashell.deploy.ring import conf_updates
-from hashell.deploy.ring.conf_validation import conf_warnings
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES

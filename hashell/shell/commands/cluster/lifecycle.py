@@ -266,7 +266,7 @@ def restart(session: Session, words: Arguments) -> ExitCode:
 
 def _check_restart(session: Session, words: Arguments) -> None:
     """Raise HashellError if a node's configuration files would prevent it from starting again."""
-    from hashell.deploy.ring.conf_updates import check_files
+    from hashell.deploy.corosync.conf_updates import check_files
 
     names = _parse_node_arguments(words, "restart")[1]
     if names:

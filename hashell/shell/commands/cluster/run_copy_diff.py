@@ -10,7 +10,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, chosen_hosts, local_or_first
-from hashell.deploy.ring.conf_updates import check_current
+from hashell.deploy.corosync.conf_updates import check_current
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts
+from hashell.deploy.corosync.conf_updates import check_one_cluster
 from hashell.deploy.plan import execute_plan
-from hashell.deploy.ring.conf_updates import check_one_cluster
 from hashell.deploy.sbd import fencing, host_operations, rollout, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup

@@ -8,12 +8,12 @@ from contextlib import suppress
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
 from hashell.deploy import cluster_init, cluster_join, cluster_remove, stages
+from hashell.deploy.corosync import conf_updates, quorum_device
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import version_skew
 from hashell.deploy.node import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import execute_plan
-from hashell.deploy.ring import conf_updates, quorum_device
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.grammar.checks.fence_race import RACE
 from hashell.grammar.edit.node_references import find_exclusive_references
@@ -28,7 +28,7 @@ from hashell.shell.commands.cluster.setup_options import parse_options, setup_us
 from hashell.shell.commands.confirmations.outages import describe_outage
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
-from hashell.status.ring.membership_queries import node_lists_of
+from hashell.status.membership.membership_queries import node_lists_of
 
 
 def _options(session: Session, words: Arguments, command: str) -> Options:

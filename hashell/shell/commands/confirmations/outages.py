@@ -20,7 +20,7 @@ from hashell.shell.commit_preview import warn_of_duplicate_starts
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.status.ring.membership_queries import Quorum
+    from hashell.status.membership.membership_queries import Quorum
     from hashell.status.simulation.impact import PredictedOutage
 
 
@@ -167,7 +167,7 @@ def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> Predict
 def _read_quorum(session: Session) -> Quorum:
     """Return the local membership daemon's vote count. Raises HashellError."""
     from hashell.shell.commands.corosync import query_membership
-    from hashell.status.ring.membership_queries import quorum
+    from hashell.status.membership.membership_queries import quorum
 
     source = find_source(session.base_environ(), session.options.node)
     assert isinstance(source, LiveSource)

@@ -50,13 +50,13 @@ def status(session: Session, words: list[str]) -> None:
             session.out(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
         raise
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
-        from hashell.status.ring.peer_diagnosis import inspect_absent_nodes
+        from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 
         membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
         facts.beside = replace(facts.beside, membership=membership)
     session.out(full_report(facts, form, session.adapt_hint))
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
-        from hashell.deploy.ring.removed_node import detect_local_removal
+        from hashell.deploy.corosync.removed_node import detect_local_removal
 
         removed = detect_local_removal(session.environ())
         session.tell(*([removed] if removed is not None else []))

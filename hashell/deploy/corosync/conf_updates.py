@@ -1,0 +1,259 @@
+"""Changes to corosync.conf: validated first, then written to all hosts or to none."""
+
+from __future__ import annotations
+
+import difflib
+import os
+import shlex
+from collections.abc import Callable, Collection, Sequence
+
+from hashell.client.cluster_source import is_running
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, last_line, local_or_first, map_hosts
+from hashell.deploy.corosync.conf_validation import (
+    addresses_in,
+    check_machines,
+    conf_warnings,
+    hosts_in_conf,
+    runs_bundled,
+    validate_conf,
+)
+from hashell.deploy.events import ProgressCallback, mark_changed, warn
+from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.options import check_name
+from hashell.deploy.plan import Plan, Step, note_step
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.model.text.decoding import encode_text
+from hashell.model.text.suspicious_characters import check_lines
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
+from hashell.stack.corosyncconf.non_reloadable_options import RestartKeys, find_restart_keys
+from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
+
+# Reloads corosync.conf under either hashell or Corosync.
+_RELOAD = "if command -v hashell >/dev/null; then hashell corosync reload; else corosync-cfgtool -R; fi"
+
+
+def check_writable(settings: NodeSettings) -> None:
+    """Raise HashellError if the user cannot write to the Corosync configuration directory."""
+    folder = settings.corosync_conf.parent
+    if not os.access(folder if folder.exists() else folder.parent, os.W_OK):
+        raise failed(
+            f"{folder} cannot be written",
+            "run as root; without root: cluster start --embedded 3",
+            reason="permission-denied",
+        )
+
+
+def read_cluster_conf(host: Host) -> CorosyncText | None:
+    """Return the host's corosync.conf if it defines a cluster. Raises HashellError if the host is unreachable."""
+    said = host.run(f"cat -- {shlex.quote(str(host.settings.corosync_conf))}").stdout
+    return parse_configured_cluster(decode_conf(said))
+
+
+def validate_for_hosts(
+    tell: ProgressCallback, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = ""
+) -> str:
+    """Return `text` if it is a usable corosync.conf on every host that it names. Raises HashellError.
+
+    hosts: the cluster's hosts. before: the text being replaced.
+    """
+    old = set(before.split("\n"))
+    new_lines = "\n".join("" if line in old else line for line in text.split("\n"))
+    if suspect := next(check_lines(new_lines, where or "the new corosync.conf"), None):
+        raise HashellError(suspect)
+    validate_conf(text, where or "the new corosync.conf", bundled=runs_bundled(own.settings))
+    check_machines(tell, text, hosts_in_conf(text, hosts), addresses_in(before))
+    return text
+
+
+def activation_hint(text: str, before: str) -> str:
+    """Return a hint on how to apply a corosync.conf change: reload or restart."""
+    return restart_hint(find_restart_keys(before, text)) or "`corosync reload` applies it"
+
+
+def restart_hint(waiting: RestartKeys) -> str:
+    """Return a hint on the restart needed for settings that a reload does not apply, or ''."""
+    if waiting.together:
+        return (
+            f"changing {' and '.join(waiting.together)} requires a restart, and nodes with different values cannot "
+            "communicate. Stop all nodes together, services included: `cluster stop --all`, then `cluster start "
+            "--all`"
+        )
+    if waiting.singly:
+        return f"changing {' and '.join(waiting.singly)} requires a restart: `cluster restart NODE`, one by one"
+    return ""
+
+
+def plan_change(
+    tell: ProgressCallback,
+    hosts: Sequence[Host],
+    own: Host,
+    work: Callable[[CorosyncEditor], object],
+    endings: Sequence[Step] = (),
+    *,
+    everywhere: bool = False,
+) -> Plan:
+    """Return the plan that applies an edit to corosync.conf. Raises HashellError if the result is invalid.
+
+    Only the local file is written, unless `everywhere` is set or the cluster is embedded. endings: final steps that
+    activate the change.
+    """
+    for host in hosts if everywhere else []:
+        host.run("true")
+    text = CorosyncEditor(own.conf())
+    before = str(text)
+    work(text)
+    new = str(text)
+    # An interrupted cluster-wide change may have reached only this host.
+    if new == before and all(text_for(host.conf(), host, own) == new for host in (hosts if everywhere else [])):
+        return Plan([], [], endings=[note_step("corosync.conf is already up to date"), *endings])
+    validate_for_hosts(tell, hosts, own, new, before=before)
+    for doubt in conf_warnings(new, before):
+        tell(doubt)
+    targets = hosts if own.settings.embedded or everywhere else [own]
+    further = "" if len(targets) > 1 else "`corosync push` copies it to the other nodes; "
+    then = "" if everywhere else f"; {further}{activation_hint(new, before)}"
+    changed = note_step(f"changed on {', '.join(host.name for host in targets)}{then}")
+    return replace(plan_copy(new, own, targets), endings=[changed, *endings], difference=_difference(before, new))
+
+
+def _difference(before: str, text: str) -> list[str]:
+    found = difflib.unified_diff(before.splitlines(), text.splitlines(), lineterm="", n=0)
+    return [line for line in list(found)[2:] if not line.startswith("@@")]
+
+
+def plan_links(
+    tell: ProgressCallback,
+    running: LocalCluster,
+    hosts: Sequence[Host],
+    own: Host,
+    work: Callable[[CorosyncEditor], object],
+) -> Plan:
+    """Return the plan that changes links on all hosts and reloads a running cluster. Raises HashellError."""
+    return plan_change(tell, hosts, own, work, [_reload(running)] if is_running(own.settings) else [], everywhere=True)
+
+
+def plan_name(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], own: Host, name: str) -> Plan:
+    """Return the plan that renames the cluster in corosync.conf and the CIB. Raises HashellError."""
+    check_name(name)
+    endings = [
+        Step(
+            f"set the property cluster-name={name}",
+            lambda _: running.configure(f"property cluster-name={name}\n"),
+            idempotent=True,
+        ),
+        _reload(running),
+        note_step(f"the cluster is named {name}; the membership layer uses the new name after its next start"),
+    ]
+    return plan_change(tell, hosts, own, lambda text: text.set("totem.cluster_name", name), endings, everywhere=True)
+
+
+def _reload(running: LocalCluster) -> Step:
+    return Step("reload corosync.conf", lambda _: running.reload_ring(), idempotent=True)
+
+
+def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
+    """Raise HashellError if a corosync.conf about to be copied to other hosts has an outdated node list.
+
+    origin: the node that the file comes from. leaving: nodes that it omits deliberately.
+    """
+    names = CorosyncText(text).names()
+    others = [host for host in targets if host.name != origin and not host.settings.embedded]
+    for host, theirs in zip(others, map_hosts(others, read_cluster_conf)):
+        if theirs is None:
+            continue
+        if origin in names and origin not in theirs.names():
+            raise failed(
+                f"{host.name} is in cluster {theirs.cluster} of {' '.join(theirs.names())}, without {origin}: "
+                f"refusing to copy files from {origin}",
+                f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
+                f"cluster remove {host.name}",
+                reason="different-cluster",
+            )
+        if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
+            raise failed(
+                f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
+                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; if "
+                "this is intended: hashell -F corosync push",
+                reason="corosync-config-outdated",
+            )
+
+
+def check_one_cluster(hosts: Sequence[Host]) -> None:
+    """Raise HashellError unless all hosts are reachable and agree with this host's node list."""
+    own = local_or_first(hosts)
+    check_current(own.conf(), own.name, hosts)
+
+
+def plan_copy(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
+    """Return the plan that copies corosync.conf to the target hosts, all or nothing. Raises HashellError."""
+    return Plan(targets if len(targets) > 1 else [], [write_step(text, own, targets, force=force)])
+
+
+def write_step(
+    text: str, own: Host, targets: Sequence[Host], leaving: Collection[str] = (), *, force: bool = False
+) -> Step:
+    """Return the plan step that writes corosync.conf to the target hosts.
+
+    Raises HashellError if the file's node list is outdated, unless `force` is set.
+    """
+    if not force:
+        check_current(text, own.name, targets, leaving)
+
+    def do(tell: ProgressCallback) -> None:
+        for host in targets:
+            if host.update(host.settings.corosync_conf, encode_text(text_for(text, own, host))):
+                mark_changed(tell)
+
+    return Step(
+        f"write {own.settings.corosync_conf} on {', '.join(host.name for host in targets)}", do, idempotent=True
+    )
+
+
+def text_for(text: str, origin: Host, host: Host) -> str:
+    """Adapt one node's corosync.conf for use on another. Only the log directory of embedded nodes differs."""
+    if host.settings.embedded:
+        return text.replace(str(origin.settings.log_dir), str(host.settings.log_dir))
+    return text
+
+
+def check_encoding(host: Host, data: bytes) -> None:
+    """Raise HashellError if the host runs Corosync and its corosync.conf is in a form that only hashell reads."""
+    if not is_portable(data) and not runs_bundled(host.settings):
+        raise failed(
+            f"{host.name}: Corosync cannot read corosync.conf: it has a byte order mark, UTF-16, CR line ends or "
+            "no-break spaces",
+            "`corosync edit` on that node rewrites it as plain text",
+            reason="invalid-file",
+        )
+
+
+def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
+    """Raise HashellError if any host's current corosync.conf would fail a start or reload.
+
+    known: (node, address) pairs already in use, which may be missing on their host.
+    """
+    for host in hosts:
+        try:
+            data = host.read(host.settings.corosync_conf)
+        except HashellError as error:
+            warn(tell, f"{error.diagnostics[0].text()}: its corosync.conf is not checked")
+            continue
+        check_encoding(host, data)
+        text = decode_conf(data)
+        validate_conf(text, f"{host.name}: corosync.conf", bundled=runs_bundled(host.settings))
+        check_machines(tell, text, [host], known)
+
+
+def reload(host: Host) -> None:
+    """Reload corosync.conf on `host`. Raises HashellError."""
+    result = host.run(_RELOAD)
+    if result.returncode:
+        raise failed(
+            f"{host.name}: cannot reload corosync.conf: {last_line(result.stderr)}",
+            "fix the cause, run `corosync reload` on that node, then repeat the command",
+            reason="corosync-config-rejected",
+        )

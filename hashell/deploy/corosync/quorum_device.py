@@ -1,0 +1,146 @@
+"""Adding and removing a cluster's quorum device."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from collections.abc import Callable, Mapping, Sequence
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host
+from hashell.deploy.corosync import certificates, conf_updates
+from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
+from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.lock import lock_node_list
+from hashell.deploy.machines.addresses import is_port_open
+from hashell.deploy.node import control_nodes
+from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.transaction import uninterrupted
+from hashell.model.exit_codes import ExitCode
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+
+_SERVICE = "corosync-qnetd"
+_PORT = "5403"
+_SERVER_SECONDS = 10.0
+_POLL_SECONDS = 0.25
+
+
+def add(
+    tell: ProgressCallback,
+    running: LocalCluster,
+    hosts: Sequence[Host],
+    net: Mapping[str, str],
+    heuristics: Mapping[str, str],
+) -> ExitCode:
+    """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off."""
+    with lock_node_list(tell, _require_real_hosts(hosts)):
+        hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
+        execute_plan(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), tell)
+    return _restart_if_idle(tell, running, hosts, f"the quorum device at {net['host']} is configured")
+
+
+def strip_login(net: Mapping[str, str]) -> dict[str, str]:
+    """Return the quorum device settings with any `USER@` removed from the host, as corosync.conf requires."""
+    return {**net, "host": parse_ssh_host(net["host"]).name}
+
+
+def remove(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host]) -> ExitCode:
+    with lock_node_list(tell, _require_real_hosts(hosts)):
+        hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)
+        execute_plan(plan(hosts, CorosyncEditor.remove_device), tell)
+    return _restart_if_idle(tell, running, hosts, "the quorum device is removed")
+
+
+def _require_real_hosts(hosts: Sequence[Host]) -> Sequence[Host]:
+    if hosts[0].settings.embedded:
+        raise failed(
+            "an embedded cluster cannot have a quorum device",
+            "create a cluster of real hosts: cluster init",
+            reason="unsupported-on-embedded",
+        )
+    return hosts
+
+
+def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Mapping[str, str] | None = None) -> Plan:
+    """Return the plan that adds or removes the quorum device in every node's corosync.conf.
+
+    work: the function that edits the file. net: the settings of a new device. Raises HashellError.
+    """
+    text = CorosyncEditor(local_or_first(hosts).conf())
+    work(text)
+    new = validate_conf(str(text), bundled=True)
+    for host in hosts:
+        host.run("true")
+    certified = [] if net is None else [server_setup_step(hosts, net, text.cluster)]
+    return Plan(hosts, [*certified, conf_updates.write_step(new, local_or_first(hosts), hosts)])
+
+
+def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], done: str) -> ExitCode:
+    """Restart the cluster to apply a quorum device change, or only advise a restart if resources are running."""
+    names = ", ".join(h.name for h in hosts)
+    if not running.is_idle():
+        note(tell, f"{done} on {names}; `cluster restart --all` applies the change")
+        return ExitCode.OK
+    note(tell, f"{done} on {names}; no resource runs, so the cluster is restarted")
+    with uninterrupted():
+        conf_updates.check_files(tell, hosts)
+        control_nodes(tell, "restart", hosts)
+    return running.settle()
+
+
+def require_device(hosts: Sequence[Host]) -> CorosyncText:
+    """Return the local corosync.conf. Raises HashellError if it has no quorum device."""
+    text = CorosyncText(local_or_first(hosts).conf())
+    if not text.get("quorum.device.model"):
+        raise failed(
+            "there is no quorum device",
+            "cluster init qdevice --qnetd-hostname HOST adds one",
+            reason="no-quorum-device",
+        )
+    return text
+
+
+def server_status(hosts: Sequence[Host]) -> str:
+    """Return the quorum server's status report for this cluster. Raises HashellError."""
+    text = require_device(hosts)
+    server = parse_ssh_host(text.value("quorum.device.net.host"))
+    result = server.run(f"corosync-qnetd-tool -lv -c {shlex.quote(text.cluster)}")
+    if result.returncode:
+        raise failed(
+            f"{server.name}: {last_line(result.stderr)}",
+            f"check on that host: systemctl status {_SERVICE}",
+            reason="service-start-failed",
+        )
+    return result.stdout.decode("utf-8", "replace").rstrip("\n")
+
+
+def server_setup_step(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
+    """Return the step that starts the quorum server and has it sign the nodes' certificate."""
+    server = parse_ssh_host(net["host"], hosts[0].settings)
+
+    def do(tell: ProgressCallback) -> None:
+        _ensure_server_running(tell, server, int(net.get("port", _PORT)))
+        if net["tls"] != "off":
+            certificates.distribute(hosts, certificates.issue(server, cluster))
+
+    return Step(f"start {_SERVICE} on {server.name} if it does not run, and have it sign a certificate", do)
+
+
+def _ensure_server_running(tell: ProgressCallback, server: Host, port: int) -> None:
+    """Start corosync-qnetd if needed. Without it, the device raises the expected votes but casts none."""
+    if is_port_open(server.name, port):
+        return
+    result = server.run(f"systemctl enable --now {_SERVICE}")
+    deadline = time.monotonic() + _SERVER_SECONDS
+    while not result.returncode and not is_port_open(server.name, port) and time.monotonic() < deadline:
+        time.sleep(_POLL_SECONDS)
+    if not is_port_open(server.name, port):
+        reason = f": {last_line(result.stderr)}" if result.returncode else f": cannot connect to port {port}"
+        raise failed(
+            f"{_SERVICE} does not run on {server.name}{reason}",
+            f"on that host: apt-get install {_SERVICE}; systemctl enable --now {_SERVICE}",
+            reason="service-not-running",
+        )
+    note(tell, f"{server.name}: {_SERVICE} is started, now and at boot")

@@ -1,0 +1,190 @@
+"""The state of this node's fencing lease, which determines whether its resources can fail over before fencing."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from hashell.client.cluster_source import LiveSource, Source
+from hashell.lightclass import dataclass, replace
+from hashell.model.lease_policy.preconditions import find_forbidding_option, find_unmanaged_setting
+from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fencing_method
+from hashell.model.values.scalars import integer_of
+from hashell.settings import NodeSettings
+from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.status.membership.membership_queries import RING_QUERY_TIMEOUT, quorum, read_map
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+_KEYS = "runtime.lease."
+_STATE, _REASON, _LENGTH = f"{_KEYS}state", f"{_KEYS}reason", f"{_KEYS}ms"
+_SILENT, _DOUBLES = f"{_KEYS}silent.", f"{_KEYS}doubles."
+_FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
+
+# The reason that the membership daemon reports when leases are disabled. It does not know which option is responsible.
+_UNWANTED = "an option is against it"
+# The reason that it reports on an isolated node.
+_OUTVOTED = "silent until there is a majority"
+# For each option that can disable leases, the value that permits them.
+_PERMITTING_VALUES = {
+    "fencing-lease": "auto",
+    "stonith-enabled": "true",
+    "fencing-enabled": "true",
+    "no-quorum-policy": "stop",
+}
+# Enabling these is suggested only if a fencing method exists.
+_FENCING = ("stonith-enabled", "fencing-enabled")
+
+
+@dataclass(frozen=True)
+class LeaseView:
+    """A node's fencing lease. `state` is held, muted or none; `reason` explains why it is missing or ineffective."""
+
+    state: str
+    reason: str = ""
+    command: str = ""  # the shell command that removes the reason
+    seconds: float = 0.0  # how long the node may send from its virtual IPs after its last token
+    silent: frozenset[int] = frozenset()  # the ids of lost nodes whose leases have expired
+    spare: bool = True  # the cluster keeps quorum after another node failure, or ignores quorum
+    doubles: tuple[tuple[int, str], ...] = ()  # (node id, address) for addresses also present on another node
+    stale: tuple[str, ...] = ()  # local addresses that stay blocked until their resource restarts
+
+    @property
+    def held(self) -> bool:
+        return self.state == "held" and not self.reason
+
+    def under(self, cib: _Element) -> LeaseView:
+        """Return this node's fencing lease state as it would be with the configuration in `cib`.
+
+        If a setting disables leases, it is given as the reason.
+        """
+        against, command = _find_lease_obstacle(cib)
+        if against and self.state != "muted":
+            spare = self.spare or against == "no-quorum-policy=ignore"
+            return replace(self, state="none", reason=against, command=command, spare=spare)
+        return replace(self, state="held", reason="") if self.state == "none" and _UNWANTED in self.reason else self
+
+    def silent_nodes(self, cib: _Element, lost: Collection[str]) -> set[str]:
+        """Return the names of the nodes whose leases will have expired if the nodes in `lost` also fail."""
+        states = cib.iterfind("status/node_state")
+        before = {state.get("uname", "") for state in states if integer_of(state, "id") in self.silent}
+        return before | set(lost if self.held else ())
+
+    def remedy(self) -> str:
+        """Return the shell command to run for a missing lease, or "" if no single command helps."""
+        if self.state == "muted":
+            return "cluster health" if self.stale else "cluster restart"
+        return self.command if self.state == "none" else ""
+
+    def advice(self) -> str:
+        """Return a hint on repairing the fencing lease, with a {} placeholder for the suggested command."""
+        return "{} shows how to fix it" if self.state == "muted" and self.stale else "{} changes that"
+
+    def text(self) -> str:
+        """Describe the lease state and its consequence in one sentence."""
+        why = f": {self.reason}" if self.reason else ""
+        if self.state == "muted":
+            return f"this node is blocked from sending from {' '.join(self.stale) or 'its virtual IPs'}{why}"
+        if self.state == "held" and self.reason == _OUTVOTED:
+            return "this node's lease has expired: its virtual IPs are blocked until it rejoins a majority"
+        if self.reason == "maintenance-mode=true":
+            return f"this node has no lease, and nothing is started elsewhere if it is lost{why}"
+        if not self.held:
+            return f"this node has no lease, so its resources fail over only after fencing{why}"
+        if not self.spare:
+            return "this node has a lease, but another node failure would cause loss of quorum and stop all resources"
+        return "this node has a lease: stateless resources can fail over before it is fenced"
+
+
+def uses_dlm(query: CibQuery) -> bool:
+    """Return whether resources rely on the distributed lock manager, and so on no-quorum-policy=freeze."""
+    return any(
+        query.agent(each).type.removesuffix(".service") in ("controld", "dlm", "lvmlockd", "clvm")
+        or {"gfs2", "ocfs2"}.intersection(query.parameters(each).possible("fstype"))
+        for each in query.primitives()
+    )
+
+
+def _find_lease_obstacle(cib: _Element) -> tuple[str, str]:
+    """Return the setting in `cib` that disables leases and the command that changes it, each "" if there is none."""
+    if option := find_forbidding_option(cib.find("configuration/crm_config")):
+        name = option.partition("=")[0]
+        if name == "maintenance-mode":
+            return option, "maintenance off"
+        refused = name in _FENCING and not has_fencing_method(CibQuery(cib))
+        refused |= name == "no-quorum-policy" and uses_dlm(CibQuery(cib))
+        return option, "" if refused else f"configure property {name}={_PERMITTING_VALUES[name]}"
+    left = find_unmanaged_setting(cib)
+    if left is None:
+        return "", ""
+    above = (each for each in left.iterancestors() if each.get("id") and not each.tag.endswith("attributes"))
+    owner = next(above, None)
+    if owner is not None and owner.get("uname"):
+        return f"node {owner.get('uname')} is in maintenance", f"node ready {owner.get('uname')}"
+    if owner is not None and owner.tag == "template":
+        query = CibQuery(cib)
+        owner = next((each for each in query.primitives() if left in query.meta(each).sources()), owner)
+    maintained = left.get("name") == "maintenance"
+    state = "in maintenance" if maintained else "not managed"
+    if owner is None:
+        return f"all resources are {state}", ""
+    id = owner.get("id")
+    return f"{id} is {state}", f"resource maintenance {id} off" if maintained else f"resource manage {id}"
+
+
+async def read_lease(settings: NodeSettings) -> LeaseView | None:
+    """Return the node's lease state, or None if the membership daemon lacks leases (Corosync) or does not answer."""
+    try:
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
+            found = await read_map(settings, prefix=_KEYS)
+    except _FAILURES:
+        return None
+    if not found.get(_STATE):
+        return None
+    length = found.get(_LENGTH)
+    seconds = length / 1000 if isinstance(length, int) else 0.0
+    silent = frozenset(int(key.removeprefix(_SILENT)) for key, value in found.items() if _SILENT in key and value == 1)
+    doubles = [
+        (int(key.removeprefix(_DOUBLES)), address)
+        for key, value in found.items()
+        if _DOUBLES in key
+        for address in str(value).split()
+    ]
+    reason = str(found.get(_REASON) or "")
+    stale = tuple(str(found.get(f"{_KEYS}stale") or "").split())
+    return LeaseView(str(found[_STATE]), reason, seconds=seconds, silent=silent, doubles=tuple(doubles), stale=stale)
+
+
+async def lease_of(source: Source | None) -> LeaseView | None:
+    """Return a source's lease state, or None for a CIB file, an embedded cluster or a node without lease support."""
+    if not isinstance(source, LiveSource) or source.settings.embedded:
+        return None
+    return await read_lease(source.settings)
+
+
+async def expected_lease(source: Source | None) -> LeaseView | None:
+    """Return the node's fencing lease state, including whether quorum would survive another node failure.
+
+    Return None for a CIB file, an embedded cluster or a node without lease support.
+    """
+    lease = await lease_of(source)
+    if lease is None or not isinstance(source, LiveSource):
+        return None
+    try:
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
+            return replace(lease, spare=(await quorum(source.settings)).survives_node_loss)
+    except _FAILURES:
+        return lease
+
+
+async def read_expired_leases(source: Source | None, cib: _Element) -> frozenset[int]:
+    """Return the ids of lost nodes whose leases are known to have expired."""
+    if all(map(is_member, cib.iterfind("status/node_state"))):
+        return frozenset()
+    lease = await lease_of(source)
+    return lease.silent if lease is not None else frozenset()

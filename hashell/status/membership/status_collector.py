@@ -1,0 +1,94 @@
+"""Collection of the data for a `RingView` from a node's membership services."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from hashell.lightclass import replace
+from hashell.settings import NodeSettings
+from hashell.stack.wire.corosync import cmap
+from hashell.stack.wire.corosync.clients import CfgClient, CorosyncError, VotequorumClient
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.status.membership.membership_queries import RING_QUERY_TIMEOUT, connected, read_map
+from hashell.status.membership.node_list_comparison import node_lists
+from hashell.status.membership.view import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, Votes, listed_nodes, view
+
+_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
+_OF_A_LINK = (
+    "connected",
+    "latency_ave",
+    "latency_max",
+    "latency_samples",
+    "mtu",
+    "down_count",
+    "tx_ping_packets",
+    "rx_pong_packets",
+)
+
+
+async def collect(settings: NodeSettings) -> RingView:
+    """Return this node's view of the ring. Raises IpcError, CorosyncError or TimeoutError.
+
+    Known cmap keys are requested by name, because listing keys is slower than reading them.
+    """
+    config = await read_map(settings, prefix="nodelist.")
+    numbers = [*listed_nodes(config)]
+    members = [f"runtime.members.{node}.status" for node in numbers]
+    config |= await read_map(settings, [*_SETTINGS, *members])
+    async with connected(CfgClient(settings)) as client:
+        here = await client.local_nodeid()
+        links = {node: await _links(client, node) for node in numbers if node != here}
+    measured = [
+        f"stats.knet.node{link.node}.link{link.number}.{name}"
+        for of_node in links.values()
+        for link in of_node
+        for name in _OF_A_LINK
+    ]
+    stats = await read_map(settings, measured, "stats.hashell.", cmap.MAP_STATS)
+    stats |= await read_map(settings, prefix="stats.srp.", which=cmap.MAP_STATS)
+    found = view(here, config, stats, links, await _votes(settings, numbers))
+    return found if settings.embedded else replace(found, lists=node_lists(settings, found.names.values()))
+
+
+async def read_ring(settings: NodeSettings) -> RingView | None:
+    """Return this node's view of the ring, or None if the membership daemon does not answer."""
+    try:
+        async with asyncio.timeout(RING_QUERY_TIMEOUT):
+            return await collect(settings)
+    except (IpcError, CorosyncError, TimeoutError, OSError):
+        return None
+
+
+async def _votes(settings: NodeSettings, nodes: list[int]) -> Votes | None:
+    """Return the vote counts, or None if votequorum is unavailable."""
+    of: dict[int, int] = {}
+    try:
+        async with connected(VotequorumClient(settings)) as client:
+            own = await client.info(0)
+            for node in nodes:
+                with contextlib.suppress(CorosyncError):  # the node has never joined
+                    of[node] = (await client.info(node)).votes
+    except (IpcError, CorosyncError):
+        return None
+    return Votes(own.expected_votes, own.total_votes, own.quorum, of)
+
+
+async def _links(client: CfgClient, node: int) -> tuple[LinkView, ...]:
+    try:
+        reply = await client.node_status(node)
+    except CorosyncError:
+        return ()
+    # With udpu, the reply has only the peer's address, in the source field.
+    return tuple(
+        LinkView(
+            node=node,
+            number=number,
+            local=link.source if link.destination else "",
+            remote=link.destination or link.source,
+            connected=bool(link.connected),
+            mtu=link.mtu,
+        )
+        for number, link in enumerate(reply.links)
+        if link.enabled
+    )

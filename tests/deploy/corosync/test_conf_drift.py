@@ -1,0 +1,29 @@
+"""Machines whose corosync.conf is another one."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from hashell.client.hosts import Host
+from hashell.deploy.corosync.conf_drift import detect_conf_drift
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+
+TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
+
+
+def _machine(folder: Path, name: str, text: str) -> Host:
+    path = folder / name
+    path.write_text(text)
+    return Host(name, NodeSettings(corosync_conf=path), local=True)
+
+
+def test_only_what_all_nodes_have_to_agree_on_counts(tmp_path: Path) -> None:
+    text = generate_corosync_conf("office", TWO)
+    own = _machine(tmp_path, "node1", text)
+    same = _machine(tmp_path, "node2", f"# of node2\n{text}logging {{\n    debug: on\n}}\n")
+    assert detect_conf_drift([own, same]) is None
+    other = _machine(tmp_path, "node3", generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
+    found = detect_conf_drift([own, same, other])
+    assert found is not None and found.text() == "corosync.conf on node3 differs from the local one"
+    assert "corosync diff" in found.remedy()

@@ -1,0 +1,136 @@
+"""A corosync.conf of the past does not take the place of that of a cluster, by whichever command."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Callable
+from contextlib import nullcontext
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+from typing import cast
+
+import pytest
+
+from hashell.client.hosts import Host
+from hashell.deploy import cluster_join, cluster_remove, geo
+from hashell.deploy.corosync import conf_updates, quorum_device
+from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.options import Options
+from hashell.deploy.plan import Plan
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.shell.commands.cluster import run_copy_diff, sbd
+from hashell.shell.session import Session
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+
+RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
+HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
+OWN = HOSTS[0]
+SITES = "paris=192.0.2.10 rome=192.0.2.20"
+
+
+def conf(*numbers: int, cluster: str = "web") -> str:
+    return generate_corosync_conf(cluster, {f"node{number}": f"192.0.2.{number}" for number in numbers})
+
+
+def quiet(*_: object) -> None:
+    pass
+
+
+@pytest.fixture
+def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
+    """The corosync.conf of each machine. No command reaches one."""
+    files = {host.name: conf(1, 2, 3) for host in HOSTS}
+
+    def run(host: Host, command: str, _data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        name = host.name.replace("192.0.2.", "node")
+        said = name if command.startswith("hostname") else files[name] if command.startswith("cat -- ") else ""
+        return subprocess.CompletedProcess(command, 0, said.encode(), b"")
+
+    monkeypatch.setattr(Host, "run", run)
+    monkeypatch.setattr(conf_updates, "check_machines", quiet)
+    for module in (cluster_join, cluster_remove):
+        monkeypatch.setattr(module, "lock_node_list", lambda *_: nullcontext())
+    return files
+
+
+WAYS: dict[str, Callable[[], Plan]] = {
+    "push": lambda: conf_updates.plan_copy(OWN.conf(), OWN, HOSTS[1:]),
+    "rename": lambda: conf_updates.plan_name(quiet, RUNNING, HOSTS, OWN, "shop"),
+    "link": lambda: conf_updates.plan_links(
+        quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
+    ),
+    "device": lambda: quorum_device.plan(HOSTS, quiet),
+    "remove": lambda: cluster_remove.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
+    "geo": lambda: geo.plan_site(
+        RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"
+    ),
+}
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("theirs", "refusal"),
+    [(conf(2, 3), "without node1"), (conf(2, cluster="mail"), "cluster mail"), (conf(1, 2, 3, 4), "lacks node4")],
+    ids=["removed", "another cluster", "older"],
+)
+def test_it_is_refused_before_anything_is_done(files: dict[str, str], way: str, theirs: str, refusal: str) -> None:
+    assert WAYS[way]().steps
+    files["node2"] = theirs
+    with pytest.raises(HashellError, match=refusal):
+        WAYS[way]()
+
+
+@pytest.mark.parametrize("theirs", ["", conf(1, 2), conf(1, 2, 3, cluster="shop")], ids=["none", "older", "renamed"])
+def test_a_machine_that_is_behind_gets_it(files: dict[str, str], theirs: str) -> None:
+    files["node2"] = theirs
+    assert WAYS["push"]().steps
+
+
+def test_nobody_joins_through_a_machine_that_was_removed(
+    files: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    files.update(node2=conf(2, 3), node3=conf(2, 3))
+    monkeypatch.setattr(cluster_join, "local_hostname", lambda: "node4")
+    monkeypatch.setattr(cluster_join, "execute_plan", quiet)
+    found = cluster_join.JoinTarget(
+        Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None
+    )
+    with pytest.raises(HashellError, match="without node1"):
+        cluster_join.join(quiet, RUNNING, Options(force=True), found)
+
+
+def test_a_machine_that_was_removed_does_not_take_sbd_from_the_others(
+    files: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    files["node2"] = conf(2, 3)
+    monkeypatch.setattr(sbd, "all_hosts", lambda _: HOSTS)
+    with pytest.raises(HashellError, match="without node1"):
+        sbd.purge(cast(Session, SimpleNamespace(environ=dict, cluster=quiet)), [])
+
+
+def test_the_key_of_a_machine_that_was_removed_is_not_copied(
+    files: dict[str, str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    files["node2"] = conf(2, 3)
+    settings = replace(NodeSettings(), authkey=tmp_path / "authkey")
+    settings.authkey.write_text("former")
+    monkeypatch.setattr(run_copy_diff, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
+    session = cast(Session, SimpleNamespace(options=SimpleNamespace(force=False), note=quiet, environ=dict))
+    with pytest.raises(HashellError, match="without node1"):
+        run_copy_diff.copy(session, [str(settings.authkey)])
+
+
+@pytest.mark.parametrize(("theirs", "stopped"), [(conf(3), False), (conf(1, 2, 3), True)], ids=["left", "member"])
+def test_a_removal_does_not_end_the_cluster_that_a_machine_is_in_by_now(
+    files: dict[str, str], monkeypatch: pytest.MonkeyPatch, theirs: str, stopped: bool
+) -> None:
+    files["node3"] = theirs
+    lines: list[str] = []
+    monkeypatch.setattr(cluster_remove, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
+    cluster_remove.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
+    assert "  delete node node3 from the cluster" in lines
+    assert ("  stop the cluster on node3" in lines) == stopped
+    assert ("  delete the files of the cluster on node3" in lines) == stopped

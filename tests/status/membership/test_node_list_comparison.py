@@ -1,0 +1,53 @@
+"""Nodes that are half in a cluster, by corosync.conf, the ring and the CIB."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.status.board.problems import problems_of
+from hashell.status.board.snapshot import snapshot_of
+from hashell.status.membership.node_list_comparison import NodeLists, node_lists
+from tests.status.clusters import cluster
+
+TWO, THREE = ("node1", "node2"), ("node1", "node2", "node3")
+
+
+def test_who_is_only_in_the_file_or_never_came_is_coming() -> None:
+    assert NodeLists(THREE, TWO).coming(TWO) == ["node3"]
+    assert NodeLists(THREE, THREE).coming(TWO) == ["node3"], "the ring has read of it, and it has not started"
+    assert NodeLists(THREE, THREE, voters=("node3",)).coming(TWO) == []
+    assert NodeLists(THREE, TWO, voters=("node3",)).coming(TWO) == ["node3"]
+    assert NodeLists(("Node1", "node2"), TWO).coming(("NODE1", "node2")) == []
+
+
+def test_who_is_out_of_the_file_and_still_known_is_going() -> None:
+    assert NodeLists(TWO, THREE).going(()) == ["node3"]
+    assert NodeLists(TWO, TWO).going(["node3"]) == ["node3"], "the ring has forgotten it, and the CIB has not"
+    assert NodeLists(THREE, THREE).going(["node3"]) == []
+
+
+def test_a_file_without_names_says_nothing(tmp_path: Path) -> None:
+    """The cluster calls such nodes as their machines are called."""
+    settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
+    assert node_lists(settings, TWO) is None
+    text = generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"})
+    settings.corosync_conf.write_text(text)
+    assert node_lists(settings, TWO) == NodeLists(TWO, TWO)
+    settings.corosync_conf.write_text(text.replace("name: node2", ""))
+    assert node_lists(settings, TWO) is None
+
+
+def test_both_are_problems_with_the_command_that_ends_them() -> None:
+    board = snapshot_of(cluster()).board
+    others = problems_of(board)
+    names = tuple(node.name for node in board.nodes if node.kind == "member")
+    half = [
+        replace(board, lists=NodeLists((*names, "node9"), names)),
+        replace(board, lists=NodeLists(names, (*names, "node9"))),
+    ]
+    for one, says in zip(half, ("node9 has not joined", "node9 was removed from corosync.conf")):
+        (problem,) = [each for each in problems_of(one) if each not in others]
+        assert problem.what.startswith(says) and problem.remedy == "cluster remove node9"

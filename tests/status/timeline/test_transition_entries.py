@@ -1,0 +1,41 @@
+"""What saved inputs tell of changes: what was done from here is told with its command, and only the rest besides."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.client.undo.change import Change, change_between
+from hashell.model.text.xml_format import pretty
+from hashell.status.history.records import PeInput
+from hashell.status.timeline.timeline_entries import Kind
+from hashell.status.timeline.transition_entries import decisions
+from tests.status.clusters import cluster
+
+
+def with_option(cib: etree._Element, epoch: int, name: str, value: str) -> etree._Element:
+    found = cib.find(f"configuration/crm_config/cluster_property_set/nvpair[@name='{name}']")
+    assert found is not None
+    found.set("value", value)
+    cib.set("epoch", str(epoch))
+    return cib
+
+
+def changes(folder: Path, newer: etree._Element, *own: Change) -> list[str]:
+    inputs = []
+    for number, cib in enumerate((cluster(), newer), start=1):
+        path = folder / f"pe-input-{number}"
+        path.write_text(pretty(cib))
+        inputs.append(PeInput(path, "node1", "input", number, 100.0 * number))
+    return [one.text for one in decisions(inputs, own) if one.kind is Kind.CHANGE]
+
+
+def test_what_was_done_from_here_is_told_once(tmp_path: Path) -> None:
+    middle = with_option(cluster(), 8, "stonith-enabled", "true")
+    own = change_between(cluster(), middle, "a", 150.0, "configure property stonith-enabled=true")
+    told = "stonith-enabled=true, by `configure property stonith-enabled=true`"
+    assert changes(tmp_path, middle, own) == [told]
+    newer = with_option(with_option(cluster(), 8, "stonith-enabled", "true"), 9, "cluster-name", "new")
+    newer.set("update-user", "kim")
+    assert changes(tmp_path, newer, own) == [told, "cluster-name=new, by kim"]

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from copy import deepcopy
 
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.values.ids import base_name
@@ -16,6 +19,8 @@ from hashell.status.simulation.fault_tolerance import PROMOTED, Outcome, Surviva
 _ID = "failover"
 #: Seconds after which no further node is simulated.
 _BUDGET = 60.0
+#: Agents that score a replica only once the primary is gone. With others, no score means "not in sync".
+_LATE_SCORING_AGENTS = frozenset({"ocf:heartbeat:mariadb"})
 
 
 def check_failover(context: Context) -> list[Check]:
@@ -32,13 +37,26 @@ def check_failover(context: Context) -> list[Check]:
 
 def _simulate_losses(context: Context) -> Iterator[Check]:
     deadline = time.monotonic() + _BUDGET
-    survival = Survival(context.cib, 1, context.working_set.now, context.ring)
+    cib = Cib(deepcopy(context.cib))
+    for replica, node in _find_late_scored_replicas(context):
+        # A permanent attribute is only a default: a score that the agent has set takes precedence.
+        set_node_attribute(cib, node, f"master-{replica}", "1")
+        message = f"assuming that {replica} can be promoted on {node}: its agent decides that only during a failover"
+        yield Check(_ID, State.NOTE, message, node=node)
+    survival = Survival(cib.root, 1, context.working_set.now, context.ring)
     for loss in (loss for loss in survival.losses if loss.nodes):
         if time.monotonic() < deadline:
             yield from _assess(context, survival, survival.outcome(loss))
         else:
             message = f"there was no time left to simulate the {loss.text()}"
             yield Check(_ID, State.UNKNOWN, message, "run `simulate --survive 1`", loss.nodes[0])
+
+
+def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
+    """Yield the resource and node of each healthy replica whose agent sets no promotion score before a failover."""
+    for view in context.board.resources:
+        if view.agent in _LATE_SCORING_AGENTS and view.role == "Unpromoted" and not view.failed:
+            yield from ((base_name(view.id), node) for node in view.nodes)
 
 
 def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[Check]:

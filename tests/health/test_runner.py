@@ -80,6 +80,21 @@ def test_remote_node_survives_the_loss_of_its_connection_host(settle: Settle) ->
     assert context.board.on("far") == ["web"] and "failover" not in list_failed(context)
 
 
+@pytest.mark.parametrize(
+    ("agent", "constraint", "fails"),
+    [
+        ("mariadb", "", False),
+        ("mariadb", "location only-first dbs rule role=Promoted -inf: #uname ne node1", True),
+        ("pgsql", "", True),
+    ],
+)
+def test_replicas_without_a_promotion_score(settle: Settle, agent: str, constraint: str, fails: bool) -> None:
+    clone = f"primitive db ocf:heartbeat:{agent}\nclone dbs db meta promotable=true"
+    context = settle(f"{clone}\nnode 1: node1 attributes master-db=100\n{constraint}")
+    assert context.board.primaries("dbs") == ["node1"]
+    assert ("failover" in list_failed(context)) is fails
+
+
 def test_gfs2_is_advised_to_freeze(settle: Settle) -> None:
     context = settle("primitive dlm ocf:pacemaker:controld\nproperty no-quorum-policy=ignore")
     assert "configure property no-quorum-policy=freeze" in [check.command for check in run_checks(context)]

@@ -79,6 +79,13 @@ class Scenario:
         self._run_section(DatabaseSection.RESTART, self._primary)
         self._check_health()
 
+    def check_no_alarm(self) -> None:
+        """Check that `cluster health` passes on every node."""
+        self._check_health()
+        for host in self._cluster.hosts:
+            report = host.run("hashell", "cluster", "health", timeout=180)
+            assert report.returncode == 0, report.stdout + report.stderr
+
     def _run_section(self, heading: str, *leading: Host) -> None:
         self._cluster.run_steps(self._recipe.read_steps(heading), *leading)
 

@@ -32,6 +32,12 @@ def test_database_survives_every_fault(name: str) -> None:
                 print(f"{name}, round {number}: {step.__name__} passed", flush=True)
 
 
+@pytest.mark.parametrize("name", RECIPES)
+def test_healthy_database_raises_no_alarm(name: str) -> None:
+    with Scenario.start(RECIPES[name]) as scenario:
+        scenario.check_no_alarm()
+
+
 @pytest.mark.smoke
 def test_replicated_writes_survive_power_loss() -> None:
     """Use Redis, which is the quickest to install and to promote."""

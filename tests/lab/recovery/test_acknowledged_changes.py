@@ -120,7 +120,7 @@ def check_legacy_member_follows_the_term(cluster: Cluster) -> None:
     """Commit while node3 hangs, which raises the term. It must apply the increments when it continues."""
     first, _, third = cluster.hosts
     term = CibVersion.of(read_cib(third)).admin_epoch
-    daemon = third.run("pgrep", "-f", "pacemaker-based|hashell.*cib", check=True).stdout.split()
+    daemon = third.run("pgrep", "-x", "pacemaker-based|hashelld-cib", check=True).stdout.split()
     third.run("kill", "-STOP", *daemon, check=True)
     add_resource(first, "beside-hung-member")
     third.run("kill", "-CONT", *daemon, check=True)
@@ -155,7 +155,7 @@ def test_commit_is_acknowledged_only_from_disk(cluster: Cluster) -> None:
     start = first.run("hashell", "resource", "start", "db")
     assert start.returncode == ExitCode.CANTCREAT and "No space left" in start.stderr
     wait_for("db runs nevertheless", lambda: is_running(first), 60, 1)
-    assert "node3 cannot store" in first.run("hashell", "status").stdout
+    wait_for("the report of the last node", lambda: "node3 cannot store" in first.run("hashell", "status").stdout, 30)
     assert "node2 cannot store" in cluster.hosts[2].run("hashell", "-y", "cluster", "stop", timeout=120).stderr
     first.run("rm", f"{CIB_DIR}/filler", check=True)
     wait_for("the retry", lambda: "Started" in first.read(f"{CIB_DIR}/cib.xml"), 30)

@@ -128,6 +128,8 @@ class _Merge:
             return copy.deepcopy(mine)
         found = [one for one in (mine, theirs, base) if one is not None]
         gone = mine is None or theirs is None
+        if base is None and found[0].tag == "node":
+            base = etree.Element("node")  # the cluster adds this entry by itself when the node first joins
         if not is_divisible(found[0]) or ((gone or base is None) and not _is_pure_container(found[0])):
             return (
                 _prefer_mine(base, mine, theirs)

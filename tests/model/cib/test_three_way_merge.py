@@ -15,6 +15,10 @@ STARTED = '<nvpair id="a-m-t" name="target-role" value="Started"/>'
 MAINTENANCE = '<nvpair id="a-m-m" name="maintenance" value="true"/>'
 MONITOR = '<operations><op id="a-mon" name="monitor" interval="{}"/></operations>'
 GROUP = '<group id="g">{}</group>'
+NODE_IN_RACK = (
+    '<node id="1" uname="n1">'
+    '<instance_attributes id="n"><nvpair id="n-r" name="rack" value="2"/></instance_attributes></node>'
+)
 
 
 def cib(resources: str = "", options: str = "", nodes: str = "") -> etree._Element:
@@ -38,6 +42,8 @@ def members(*names: str) -> str:
         (cib(), cib(options=option("x")), cib(options=option("y")), cib(options=option("y") + option("x"))),
         (cib(options=option("x")), cib(), cib(options=option("x") + option("y")), cib(options=option("y"))),
         (cib(options=option("x")), cib(options=option("x", "2")), cib(), None),
+        (cib(), cib(nodes=NODE_IN_RACK), cib(nodes='<node id="1" uname="n1"/>'), cib(nodes=NODE_IN_RACK)),
+        (cib(), cib(nodes=NODE_IN_RACK), cib(nodes='<node id="1" uname="n2"/>'), None),
         (
             cib(A.format("")),
             cib(A.format(META.format(STOPPED))),

@@ -24,7 +24,7 @@ defaults
     timeout client 5s
     timeout server 5s
 listen primary
-    bind fd@{descriptor}
+    bind fd@0
     option httpchk GET {check}
     http-response set-header Node %s
     default-server check inter 500ms fall 1 rise 1
@@ -69,8 +69,9 @@ def run_balancer(directory: Path, urls: Mapping[str, str]) -> Iterator[Balancer]
     with socket.create_server(("127.0.0.1", 0)) as listener:
         servers = "".join(f"    server {node} {url.removeprefix('http://')}\n" for node, url in urls.items())
         path = directory / "haproxy.cfg"
-        path.write_text(_CONFIGURATION.format(descriptor=listener.fileno(), check=CHECK) + servers)
-        process = subprocess.Popen(["haproxy", "-q", "-db", "-f", path], pass_fds=[listener.fileno()])
+        path.write_text(_CONFIGURATION.format(check=CHECK) + servers)
+        # HAProxy rejects a descriptor number above its own socket limit, so the listener becomes descriptor 0.
+        process = subprocess.Popen(["haproxy", "-db", "-f", path], stdin=listener)
         balancer, stop = Balancer(f"http://127.0.0.1:{listener.getsockname()[1]}"), threading.Event()
     pollers = [threading.Thread(target=balancer.poll, args=(*each, stop)) for each in urls.items()]
     for poller in pollers:

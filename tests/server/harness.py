@@ -145,7 +145,7 @@ def served_cluster(directory: Path, nodes: int = 3, configuration: str = CONFIGU
     """Run an embedded cluster for the duration of the block. No server may have logged a traceback by its end."""
     site = Site(directory, nodes)
     try:
-        site.shell("cluster", "start", "--embedded", str(nodes))
+        site.shell("-w", "cluster", "start", "--embedded", str(nodes))
         if configuration:
             site.load(configuration)
         yield site

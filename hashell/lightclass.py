@@ -83,7 +83,7 @@ def _init(self: Any, /, *args: Any, **values: Any) -> None:
             given[name] = make()
     twice = args and not values.keys().isdisjoint(shape.order[: len(args)])
     if twice or len(args) > len(shape.order) or given.keys() != shape.types.keys():
-        raise TypeError(f"{type(self).__name__} has {', '.join(shape.names)}; it was given {args} and {values}")
+        raise TypeError(f"{type(self).__name__} takes the fields {', '.join(shape.names)}, but got {args} and {values}")
     if hasattr(self, "__post_init__"):
         self.__post_init__()
 
@@ -106,7 +106,7 @@ def _hash(self: Any) -> int:
 def _reject_change(self: Any, name: str, value: Any = None) -> None:
     from dataclasses import FrozenInstanceError
 
-    raise FrozenInstanceError(f"cannot change {name}")
+    raise FrozenInstanceError(f"cannot change field {name} of a frozen instance")
 
 
 def _dataclass(

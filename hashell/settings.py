@@ -121,13 +121,13 @@ class NodeSettings:
 
         data = json.loads(text)
         if not isinstance(data, dict):
-            raise ValueError("settings are not a JSON object")
+            raise ValueError("the node settings are not a JSON object")
         values: dict[str, Any] = {}
         for name, kind in cls.__annotations__.items():
             if name not in data:
                 continue
             value = data[name]
             if not _VALIDATORS[kind](value):
-                raise ValueError(f"{name} cannot be {json.dumps(value)[:60]}")
+                raise ValueError(f"the setting {name} cannot be {json.dumps(value)[:60]}")
             values[name] = Path(value) if kind == "Path" else value
         return cls(**values)

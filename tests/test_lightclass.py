@@ -63,7 +63,7 @@ def test_a_light_class_does_what_one_of_the_library_does() -> None:
     [((), {}), ((1, 2, [], 4), {}), ((1,), {"x": 1}), ((1,), {"z": 1}), ((), {"unit": "km", "x": 1})],
 )
 def test_values_that_do_not_fit_are_refused(args: tuple[Any, ...], values: dict[str, Any]) -> None:
-    with pytest.raises(TypeError, match="Point has x, y, tags"):
+    with pytest.raises(TypeError, match="Point takes the fields x, y, tags"):
         Point(*args, **values)
 
 

@@ -41,7 +41,11 @@ class ActionRequest:
         if verb not in ACTIONS:
             raise failed(f"unknown action '{verb}'", f"actions: {' '.join(ACTIONS)}", reason="invalid-value")
         if node and verb not in ("move", "clear", "cleanup"):
-            raise failed(f"{verb} takes no further node", "name only its target", reason="unexpected-argument")
+            raise failed(
+                f"the {verb} action does not take a node argument",
+                "specify only its target",
+                reason="unexpected-argument",
+            )
         cib = caller.cib()
         require_known(cib, [target if verb == "cleanup" else "", *filter(None, [node])])
         if verb in ("standby", "online"):

@@ -37,7 +37,9 @@ def check_disruption_names(allow: Collection[str]) -> None:
     """Raise HashellError unless each name is a kind of disruption: restart, move, stop, demote or fence."""
     if unknown := sorted(set(allow) - DISRUPTIONS):
         error = failed(
-            f"cannot allow '{unknown[0]}'", f"expected {', '.join(sorted(DISRUPTIONS))}", reason="invalid-value"
+            f"cannot allow '{unknown[0]}': unknown kind of disruption",
+            f"expected {', '.join(sorted(DISRUPTIONS))}",
+            reason="invalid-value",
         )
         raise with_exit_code(error, ExitCode.USAGE)
 

@@ -110,7 +110,12 @@ def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: 
         return
     if expect and expect != plan.id:
         raise Refused(
-            failed(f"the plan is now {plan.id}, not {expect}", "review the new plan", reason="plan-changed"), plan
+            failed(
+                f"the plan has changed: its id is now {plan.id}, not {expect}",
+                "review the new plan",
+                reason="plan-changed",
+            ),
+            plan,
         )
     if steps := [step for step in plan.steps if step.disruption and step.disruption not in allow]:
         effects = ", ".join(dict.fromkeys(f"{step.disruption} {step.resource or step.node}" for step in steps))
@@ -118,4 +123,6 @@ def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: 
         raise Refused(failed(f"the change would {effects}", hint, reason="disruption-not-allowed"), plan)
     risks = [each.text for each in plan.diagnostics if each.reason == _REVIEW]
     if risks and not expect and not accept_risks:
-        raise Refused(failed("; ".join(risks), f"to accept that: --expect {plan.id}", reason="review-required"), plan)
+        raise Refused(
+            failed("; ".join(risks), f"to accept the risk: --expect {plan.id}", reason="review-required"), plan
+        )

@@ -19,7 +19,7 @@ def check_fencing_loss(before: Cib, after: Cib) -> Iterator[Diagnostic]:
     if is_fencing_enabled(after.query):
         if gone and not _devices(after) and _devices(after, stopped=True):  # having none at all is an error
             message = f"{', '.join(gone)} is the last fencing device that is not stopped: without one {_HARM}"
-            yield CheckWarning(owner=gone[0], message=message, hint="start another one first")
+            yield CheckWarning(owner=gone[0], message=message, hint="start another fencing device first")
         else:
             yield from fencing_gap_warnings_for_edit(before, after)
         return
@@ -31,7 +31,7 @@ def check_fencing_loss(before: Cib, after: Cib) -> Iterator[Diagnostic]:
         yield CheckWarning(owner=owner, message=f"fencing is disabled: {_HARM}", hint=hint)
     if gone and not _devices(after):
         message = f"{', '.join(gone)} is the last fencing device: without one {_HARM}"
-        yield CheckWarning(message=message, hint="add another one first")
+        yield CheckWarning(message=message, hint="add another fencing device first")
 
 
 def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:

@@ -96,7 +96,7 @@ class Wizard:
         missing = [p.name for p in self.parameters if p.required and not found[p.name]]
         if missing:
             raise failed(
-                f"{self.name} needs {', '.join(missing)}",
+                f"wizard {self.name} needs a value for {', '.join(missing)}",
                 f"`script show {self.name}` explains the parameters",
                 reason="missing-argument",
             )
@@ -223,9 +223,11 @@ def load_wizard(name: str) -> Wizard:
         wizard = Wizard(name, data["summary"], data["about"], data["text"], parameters)
         _check_types(wizard)
     except KeyError as error:
-        raise failed(f"{path} is not a wizard: the key {error} is missing", "add it", reason="invalid-file") from None
+        raise failed(
+            f"{path} is not a wizard definition: the key {error} is missing", "add it", reason="invalid-file"
+        ) from None
     except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, TypeError) as error:
-        raise failed(f"{path} is not a wizard: {error}", "correct the file", reason="invalid-file") from None
+        raise failed(f"{path} is not a wizard definition: {error}", "correct the file", reason="invalid-file") from None
     return wizard
 
 

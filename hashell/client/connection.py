@@ -201,4 +201,4 @@ def _run_without_loop(work: Coroutine[Any, Any, T]) -> T:
         found: T = end.value
         return found
     work.close()
-    raise RuntimeError(f"{work} suspended without an event loop")
+    raise RuntimeError(f"coroutine {work} suspended without an event loop")

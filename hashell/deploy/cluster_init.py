@@ -100,7 +100,7 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
     found: dict[str, Host] = {}
     for host in map(parse_ssh_host, options.hosts):
         if host.name == local_hostname() or is_local_address(host.name):
-            note(tell, f"{host.name} is the local host, which is always included")
+            note(tell, f"{host.name} is the local host, which is always included in the new cluster")
             continue
         try:
             found.setdefault(socket.gethostbyname(host.name), host)
@@ -290,14 +290,14 @@ def _set_up_peer(host: Host, text: CorosyncText, options: Options, tell: Progres
             reason="service-start-failed",
         )
     if not options.quiet:
-        note(tell, f"{host.name} is started")
+        note(tell, f"node {host.name} is started")
     enable_running(tell, host)
 
 
 def _announce(text: CorosyncText, options: Options, tell: ProgressCallback) -> None:
     if not options.quiet:
         nodes = ", ".join(f"{name} ({address})" for name, address in text.links()[0].items())
-        note(tell, f"cluster {text.cluster} of {nodes}")
+        note(tell, f"cluster {text.cluster} consists of {nodes}")
     if text.is_open():
         warn(
             tell,

@@ -412,7 +412,7 @@ def settle(tell: ProgressCallback, running: LocalCluster) -> ExitCode:
     code = running.settle()
     if running.is_online():
         return code
-    note(tell, "waiting for the other nodes")
+    note(tell, "waiting for this node to come online in the cluster")
     while not running.is_online():
         if time.monotonic() > deadline:
             raise failed(

@@ -131,7 +131,7 @@ def _has_left(tell: ProgressCallback, running: LocalCluster, host: Host, left: S
         return False
     elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} of {' '.join(own.names())}"
     _check_node_down(running, left, host.name, elsewhere_now)
-    note(tell, f"{elsewhere_now}: nothing is stopped or deleted there")
+    note(tell, f"{elsewhere_now}: its services and files are left untouched")
     return True
 
 
@@ -328,4 +328,8 @@ def _delete_files(host: Host, _tell: ProgressCallback) -> None:
     host.run(FORGET)  # it contains passwords
     result = host.run(f"{RELEASE_UNITS}; systemctl disable {UNIT} >/dev/null 2>&1; rm -f -- {files}")
     if result.returncode:
-        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete by hand: {files}", reason="cannot-delete")
+        raise failed(
+            f"{host.name}: cannot delete the cluster's files: {last_line(result.stderr)}",
+            f"delete by hand: {files}",
+            reason="cannot-delete",
+        )

@@ -98,7 +98,7 @@ def own_address(running: LocalCluster, hosts: Sequence[Host], clusters: Mapping[
     if name not in clusters:
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
         raise failed(
-            f"this cluster {named} {', '.join(clusters)}",
+            f"this cluster {named} the geo cluster's sites: {', '.join(clusters)}",
             "cluster rename NAME, or use its name in -s",
             reason="no-such-site",
         )
@@ -211,8 +211,8 @@ def _start_arbitrator(tell: ProgressCallback) -> None:
     result = this_host().run(_START)
     if result.returncode:
         raise failed(
-            f"the arbitrator was not started: {last_line(result.stderr)}",
+            f"the booth arbitrator was not started: {last_line(result.stderr)}",
             "install booth (apt install booth), then repeat this",
             reason="service-start-failed",
         )
-    note(tell, "the arbitrator is started and enabled at boot")
+    note(tell, "the booth arbitrator is started and enabled at boot")

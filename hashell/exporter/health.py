@@ -20,7 +20,7 @@ from hashell.model.diagnostics import HashellError
 
 #: Seconds between two runs. A result counts as unknown after three intervals.
 INTERVAL = 300.0
-_UNKNOWN = Report((Check("status-cluster", State.UNKNOWN, "no current result"),))
+_UNKNOWN = Report((Check("status-cluster", State.UNKNOWN, "no recent health check result is available"),))
 
 log = logging.getLogger(__name__)
 

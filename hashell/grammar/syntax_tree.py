@@ -137,7 +137,7 @@ def substitute(old: etree._Element, new: etree._Element) -> None:
     """Replace `old` with `new` in its parent element."""
     parent = old.getparent()
     if parent is None:
-        raise ValueError(f"<{old.tag}> has no parent")
+        raise ValueError(f"cannot replace the XML element <{old.tag}>: it has no parent")
     parent.replace(old, new)
 
 

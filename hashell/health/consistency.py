@@ -34,7 +34,7 @@ def check_secrets(context: Context) -> list[Check]:
     }
     inventory = Inventory(context.cib, nodes, holders)
     found = [
-        Check("secrets", State.UNKNOWN, f"the secrets of {node} are unknown: {reason}", node=node)
+        Check("secrets", State.UNKNOWN, f"cannot check the secrets on {node}: {reason}", node=node)
         for node, reason in inventory.errors.items()
     ]
     for secret in secrets:
@@ -96,7 +96,9 @@ def check_releases(context: Context) -> Iterator[Check]:
         for each in version_skew.version_skew_warnings(installed)
     ]
     for name in sorted({host.name for host in hosts} - {each.name for each in answers}):
-        found.append(Check("releases", State.UNKNOWN, f"cannot read the release of {name}", node=name))
+        found.append(
+            Check("releases", State.UNKNOWN, f"cannot determine which release is installed on {name}", node=name)
+        )
     if not installed:
         yield from found
         return

@@ -40,7 +40,9 @@ def check_timeouts(context: Context) -> list[Check]:
     report = context.connection.run(check_timing(context.settings, settings))
     found = [Check("timeouts", State.PROBLEM, each.text(), each.remedy(), separator=": ") for each in report.hazards]
     for source in report.unreadable:
-        found.append(Check("timeouts", State.UNKNOWN, f"timeouts were not fully checked: cannot read {source}"))
+        found.append(
+            Check("timeouts", State.UNKNOWN, f"the fencing timeouts were not fully checked: cannot read {source}")
+        )
     return conclude(
         "timeouts", found, "the timeouts on this node let a lost node stop before its resources are recovered"
     )

@@ -102,11 +102,11 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
         yield Check("status-cluster", State.OK, "this partition has quorum")
         shut_out = connection.run(read_excluded_nodes(source))
         for name in (name for name in lost if name not in causes):
-            message, advice = f"{name} is not in the ring", f"`cluster start {name}` brings it back"
+            message, advice = f"{name} is not in the cluster membership", f"`cluster start {name}` brings it back"
             if name in shut_out:
                 message, advice = CANNOT_JOIN.format(name), "`corosync status` on each of them shows which link is down"
             found.append(Check("status-node", State.PROBLEM, message, advice, name))
-        found = conclude("status-node", found, "all nodes are in the ring")
+        found = conclude("status-node", found, "all nodes are in the cluster membership")
     else:
         message = f"this node has no quorum and cannot reach {', '.join(lost) or 'enough votes'}"
         advice = "check their resources with `hashell status` there, and the links with `corosync status` here"

@@ -32,7 +32,11 @@ def main(argv: list[str]) -> int:
     try:
         source = find_source(node=options.node)
         if not isinstance(source, LiveSource):
-            raise failed(f"cannot serve {source}", "unset CIB_file and CIB_shadow", reason="live-cluster-required")
+            raise failed(
+                f"cannot serve {source}: the server needs a live cluster",
+                "unset CIB_file and CIB_shadow",
+                reason="live-cluster-required",
+            )
         store = TokenStore(options.tokens or default_token_file(source.settings))
         return _run_token_command(options, store) if is_token_command else _run_server(options, source, store)
     except HashellError as error:

@@ -67,7 +67,7 @@ def _add_common_options(parser: argparse.ArgumentParser) -> None:
 
 def _check_not_empty(text: str) -> str:
     if not text:  # an unset shell variable must not yield an unrestricted token
-        raise argparse.ArgumentTypeError("expected a name")
+        raise argparse.ArgumentTypeError("the name must not be empty")
     return text
 
 

@@ -163,5 +163,5 @@ def _parse(data: bytes) -> tuple[Token, ...]:
             and re.fullmatch(_NAME, entry["name"])
             and all(0 <= entry[key] < _LATEST_TIME for key in ("created", "expires"))
         ):
-            raise ValueError(f"token {number} is malformed")
+            raise ValueError(f"token entry {number} is malformed")
     return tuple(Token(**entry) for entry in document["tokens"])

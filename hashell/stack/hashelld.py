@@ -275,7 +275,7 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
     log = setup_logging(settings, "hashelld")
     node = NodeProcess(settings, specs, on_ready=lambda: report(0, ""), lock=lock)
     log.info("this is hashell %s with Python %s", VERSION, platform.python_version())
-    log.info("starting node: %s", ", ".join(spec.name for spec in specs))
+    log.info("starting node with the daemons %s", ", ".join(spec.name for spec in specs))
     try:
         code = node.run()
         log.info("node stopped with exit code %d", code)
@@ -383,7 +383,7 @@ def main(argv: list[str] | None = None) -> int:
             print(f"hashelld: {diagnostic}", file=sys.stderr)
         return int(error.exit_code)
     except Exception as error:
-        logging.getLogger("hashelld").exception("stopped by an internal error")
+        logging.getLogger("hashelld").exception("hashelld stopped because of an internal error")
         print(f"hashelld: error: internal error: {error!r} (see the log of the node)", file=sys.stderr)
         return ExitCode.SOFTWARE
 

@@ -140,7 +140,7 @@ def run_daemon(
     try:
         return asyncio.run(runner())
     except Exception:
-        log.exception("stopped by an internal error")
+        log.exception("the daemon stopped because of an internal error")
         with contextlib.suppress(Exception):
             logging.shutdown()
         return int(ExitCode.SOFTWARE)

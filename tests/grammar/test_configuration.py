@@ -265,7 +265,7 @@ def test_nothing_is_added_to_a_reference() -> None:
 def test_operations_that_are_a_reference_are_changed_where_they_are_defined() -> None:
     made = config("\n".join(REFERRING.splitlines()[:2]))
     before = made.show()
-    with pytest.raises(HashellError, match="refers to the operations often"):
+    with pytest.raises(HashellError, match="uses the shared list often"):
         add_monitor(made, "q", "30s")
     assert made.show() == before
 

@@ -165,7 +165,7 @@ def test_check_and_health_find_what_sync_repairs(monkeypatch: pytest.MonkeyPatch
     succeed("resource secret check")
     break_node(monkeypatch, "node2")
     assert "node2: unknown" in fail("resource secret drift check fake")
-    assert "node2 are unknown" in fail("cluster health")
+    assert "cannot check the secrets on node2" in fail("cluster health")
     fail("resource secret drift set fake three --skip-unreachable")  # node2 is online
     fail("resource secret drift delete fake")
     assert stored("drift") == {"two"}

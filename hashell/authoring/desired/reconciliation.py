@@ -69,7 +69,9 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 statement.keyword == "monitor"
                 and Key(statement.element.get("target", "").partition(":")[0]) not in named
             ):
-                raise statement_error(statement, "the files do not define this resource", "add its primitive statement")
+                raise statement_error(
+                    statement, "the input files do not define this resource", "add its primitive statement"
+                )
         runtime = list_runtime_constraints(config.root)
         for key, element in index_objects(config).items():
             if keyword_of(element) in PROPERTY_LIKE:
@@ -154,7 +156,7 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
             name, value = pair.get("name", ""), pair.get("value", "")
             if name in DAEMON_PROPERTIES and (stored := config.query.options().get(name)) is not None:
                 if stored != value:
-                    config.note(f"{name} stays {stored}, because the cluster sets it")
+                    config.note(f"property {name} stays {stored}, because the cluster sets it automatically")
                 detach(pair)
             elif values.setdefault(newer_name(name), value) != value:
                 raise statement_error(statement, f"{name} is set twice, to different values", "remove one of them")

@@ -173,7 +173,7 @@ class Draft:
             objects.delete(self.config, list(ids))
             if not force and (running := self._deleted_running_resources(before)):
                 raise failed(
-                    f"{', '.join(running)} would be stopped",
+                    f"{', '.join(running)} would be stopped by this deletion",
                     "stop it first, or force the deletion",
                     reason="resource-running",
                 )

@@ -60,7 +60,10 @@ def _find_conflicts(
         if missing := [host for host in hosts if all(peer.host != host for peer in peers)]:
             yield f"{address} is not configured on {', '.join(missing)}", "add a -inf location if it must not run there"
         if one.router_id != peers[0].router_id:
-            yield f"{address} has another virtual_router_id at {peers[0].place}", "check that one resource is right"
+            yield (
+                f"{address} has a different virtual_router_id at {peers[0].place}",
+                "check that both instances should become one resource",
+            )
         kept = next(peer for peer in peers if peer.host == one.host or not named)
         if values != kept.addresses[address]:
             yield f"{address} has other options at {kept.place}", "those are used; only NODE=FILE inputs can differ"

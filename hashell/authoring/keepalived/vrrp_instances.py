@@ -112,7 +112,7 @@ class HostConfiguration:
             entry.hint = f"the address requires {service}, whatever the weight; delete the colocation and order if not"
             script.consume(1)
             command.consume(len(command.words))
-            message = f"{service} becomes a service of the cluster"
+            message = f"{service} becomes a cluster resource"
             hint = f"it must no longer start at boot; on each node: systemctl disable {service}"
             self.remarks.append(Warned(message=message, hint=hint, place=command.place))
             yield service, _consume_value(script, "interval", re.compile("[1-9][0-9]{0,4}")) or "10"

@@ -72,7 +72,9 @@ def _prompt(label: str) -> str:
         value = getpass.getpass(f"{label}: ")
         if value and getpass.getpass("repeat it: ") != value:
             raise failed(
-                "the two entries differ; nothing was changed", "repeat the command", reason="conflicting-arguments"
+                "the two entered values differ; nothing was changed",
+                "repeat the command",
+                reason="conflicting-arguments",
             )
     except EOFError:
         return ""

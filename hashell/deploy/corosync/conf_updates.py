@@ -240,7 +240,7 @@ def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection
         try:
             data = host.read(host.settings.corosync_conf)
         except HashellError as error:
-            warn(tell, f"{error.diagnostics[0].text()}: its corosync.conf is not checked")
+            warn(tell, f"{error.diagnostics[0].text()}: its corosync.conf was not checked")
             continue
         check_encoding(host, data)
         text = decode_conf(data)

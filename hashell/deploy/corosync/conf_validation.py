@@ -79,7 +79,10 @@ def conf_warnings(text: str, before: str = "") -> list[Diagnostic]:
         *(found for key, found in unread(text).items() if key not in unread(before)),
         *(found for code, found in short(text).items() if code not in short(before)),
         *(
-            Warned(message=f"{address} is the address of two links or nodes", hint="`corosync link show` lists them")
+            Warned(
+                message=f"{address} is used by two links or nodes in corosync.conf",
+                hint="`corosync link show` lists them",
+            )
             for address in shared
         ),
     ]

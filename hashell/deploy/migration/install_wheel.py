@@ -115,7 +115,7 @@ class InstallWheel:
             host, f'{install} && "$python" -m pip install --quiet {path} 2>&1', "cannot install the new release"
         )
         if host.local:
-            note(tell, "continuing with the new release")
+            note(tell, "continuing the upgrade with the newly installed hashell release")
             _reexec_upgrade()
 
     def undo(self, host: Host) -> None:

@@ -149,7 +149,7 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
         yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
             what = f"{one.name}: {one.services.stack.title} is not started at boot, and {after.title} will be"
-            yield Warned(message=what, hint="`cluster disable` changes that afterwards")
+            yield Warned(message=what, hint="`cluster disable` turns off the start at boot afterwards")
     for path, resources in agent_files(cib, after).items():
         without = [one.name for one in machines if path in one.lacks]
         what = f"{' '.join(resources)} cannot run under {after.title} on {', '.join(without)}: there is no {path}"

@@ -59,7 +59,7 @@ def _finish(
     ordered: RollingJob,
     work: NodeOperation,
 ) -> None:
-    note(tell, f"{host.name}: finishing its interrupted change first")
+    note(tell, f"{host.name}: resuming the interrupted migration or upgrade of this node first")
     _change_node(tell, cluster, host, hosts, ordered, work)
 
 

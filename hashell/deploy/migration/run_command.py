@@ -95,7 +95,11 @@ class RunCommand:
             host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}"
         )
         if result.returncode:
-            raise failed(f"{host.name}: {last_line(result.stderr)}", "free some space in /var", reason="cannot-write")
+            raise failed(
+                f"{host.name}: cannot record that the command succeeded: {last_line(result.stderr)}",
+                "free some space in /var",
+                reason="cannot-write",
+            )
 
 
 def _reboot(host: Host, boot: str) -> None:

@@ -76,7 +76,9 @@ def query_units(host: Host) -> Services:
     )
     if result.returncode:
         raise failed(
-            f"{host.name}: {last_line(result.stderr)}", "rolling operations require systemd", reason="systemd-required"
+            f"{host.name}: cannot query the cluster's systemd units: {last_line(result.stderr)}",
+            "rolling operations require systemd",
+            reason="systemd-required",
         )
     return parse_units(result.stdout.decode("utf-8", "replace"))
 

@@ -116,7 +116,11 @@ def _clean(host: Host, found: RemoteHost, _tell: ProgressCallback) -> None:
     remote_host.stop(host, found)
     result = host.run(f"rm -f -- {shlex.quote(found.settings.get(KEY) or str(DEFAULT_KEY))}")
     if result.returncode:
-        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete {DEFAULT_KEY} there", reason="cannot-delete")
+        raise failed(
+            f"{host.name}: cannot delete the Pacemaker Remote key: {last_line(result.stderr)}",
+            f"delete {DEFAULT_KEY} there",
+            reason="cannot-delete",
+        )
 
 
 def _warn_about_leftovers(host: Host, tell: ProgressCallback) -> None:

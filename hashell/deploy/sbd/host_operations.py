@@ -126,8 +126,8 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
     there = f"test -e {shell_quote(device)} -a ! -f {shell_quote(device)} -a ! -d {shell_quote(device)}"
     if device == "/dev/null":
         raise failed(
-            "without a watchdog a node that hangs is not reset",
-            f"name one: {WATCHDOG}, or {SOFTDOG}",
+            "/dev/null is not a watchdog: a node that hangs would not be reset",
+            f"specify a watchdog: {WATCHDOG}, or {SOFTDOG}",
             reason="no-watchdog",
         )
     if not driver and host.run(there).returncode == 0:

@@ -53,7 +53,9 @@ class Timeouts:
                 "count as fenced while it still runs"
             )
         if self.loop >= self.watchdog:
-            return f"with loop {self.loop} s the disk is read too rarely for watchdog {self.watchdog} s"
+            return (
+                f"a loop timeout of {self.loop} s reads the disk too rarely for a watchdog timeout of {self.watchdog} s"
+            )
         return ""
 
     def options(self) -> str:
@@ -116,7 +118,7 @@ def parse_devices(words: list[str]) -> tuple[str, ...]:
             )
     if twice := sorted({d for d in devices if devices.count(d) > 1}):
         raise failed(
-            f"{twice[0]} is named twice",
+            f"sbd device {twice[0]} is named twice",
             "several devices help only if they are different disks",
             reason="conflicting-arguments",
         )

@@ -134,11 +134,11 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
                 reason="sbd-timeouts-invalid",
             )
         else:
-            note(tell, f"{path} is used by {', '.join(others)} too, and keeps its timeouts")
+            note(tell, f"{path} is also used by {', '.join(others)}, so its sbd timeouts are left unchanged")
             kept[path] = own.header.timeouts
     if len(set(kept.values())) > 1:
         raise failed(
-            f"{' and '.join(kept)} have different timeouts, and other nodes use them",
+            f"{' and '.join(kept)} have different sbd timeouts and are in use by nodes outside this cluster",
             "name other disks",
             reason="sbd-timeouts-invalid",
         )
@@ -260,16 +260,16 @@ def with_timeouts(
     if timeouts.msgwait < 2 * timeouts.watchdog:
         warn(
             tell,
-            f"msgwait {timeouts.msgwait} s is less than twice watchdog",
-            f"better: msgwait-timeout={2 * timeouts.watchdog}",
+            f"the msgwait timeout ({timeouts.msgwait} s) is less than twice the watchdog timeout",
+            f"recommended: msgwait-timeout={2 * timeouts.watchdog}",
         )
     names = {host.name.lower() for host in hosts}
     for path in setup.devices:
         others = [slot for slot in host_operations.inspect_disk(hosts[0], path).slots if slot.lower() not in names]
         if others and not force:
             raise failed(
-                f"{path} is used by {', '.join(others)} too, whose sbd would lose it for some seconds",
-                "`hashell -F …` proceeds anyway; nodes that were removed count too",
+                f"{path} is used by {', '.join(others)} too, and rewriting its header would briefly disrupt their sbd",
+                "`hashell -F …` proceeds anyway; the list may include nodes that were removed",
                 reason="sbd-disk-in-use",
             )
     return replace(setup, timeouts=timeouts, fresh=setup.devices)
@@ -289,7 +289,7 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
     seen = inspect_disks(tell, hosts, added, setup)
     if seen.timeouts != setup.timeouts:
         raise failed(
-            "that disk is used by other nodes with other timeouts",
+            "the new sbd disk is in use by nodes outside this cluster, with different timeouts",
             f"name another one, or set these first: sbd configure watchdog-timeout={seen.timeouts.watchdog}",
             reason="sbd-timeouts-invalid",
         )

@@ -122,7 +122,7 @@ class ClusterSecrets:
                     parameter.delete(current)
                     if parameter.is_secret(current.root):
                         raise failed(
-                            f"without its own value, {parameter} would inherit another secret",
+                            f"cannot delete {parameter}: the resource would inherit another secret for that parameter",
                             f"give it that value instead: {parameter.secret.command('set')}",
                             reason="secret-inherited",
                         )
@@ -282,7 +282,7 @@ def choose_shared_value(inventory: Inventory) -> str:
     values = {inventory.choose_value(secret) for secret in inventory.holders}
     if len(values) > 1:
         raise failed(
-            f"{', '.join(map(str, inventory.holders))} have different values",
+            f"the secrets {', '.join(map(str, inventory.holders))} have different values",
             "name one of the primitives",
             reason="ambiguous-target",
         )

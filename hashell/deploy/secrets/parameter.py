@@ -79,7 +79,7 @@ class Parameter:
             for pair in effective_pairs(query.parameters(primitive), self.name):
                 there = Secret(str(pair.xpath("string(../../@id)")), pair.get("name", ""))
                 raise failed(
-                    f"{self} is configured on {there.resource}", there.command(verb), reason="secret-inherited"
+                    f"{self} is inherited from {there.resource}", there.command(verb), reason="secret-inherited"
                 )
         raise failed(f"{self} is not set", self.secret.command("set"), reason="value-not-set")
 
@@ -102,7 +102,7 @@ class Parameter:
             pairs = [pair for pair in pairs if pair.get("value") == PLACEHOLDER]
         if len({pair.get("value") for pair in pairs}) > 1:
             raise failed(
-                f"{self} has several values, and a secret has only one",
+                f"{self} has several values in the configuration, but a secret can hold only one",
                 f"configure edit {self.owner}",
                 reason="ambiguous-target",
             )

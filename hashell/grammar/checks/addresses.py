@@ -109,7 +109,7 @@ def check_server_reachability(config: Cib, elements: list[Element]) -> Iterator[
 
 
 def _unreachable_warning(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
-    message = f"listens on {where}, which other hosts cannot reach, instead of the address of {name}"
+    message = f"the resource listens on {where}, which other hosts cannot reach, instead of the address of {name}"
     value = f'"{_wildcards(address)[0]}"' if _is_cloned(server) else address
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={value} makes it reachable")
 
@@ -124,7 +124,7 @@ def _is_cloned(element: Element) -> bool:
 
 
 def _cloned_server_warning(server: Element, name: str, address: str, parameter: str) -> CheckWarning:
-    message = f"is a clone, and listens on the address of {name}, which only one node has"
+    message = f"the resource is a clone, but listens on the address of {name}, which only one node has"
     hint = f'{parameter}="{_wildcards(address)[0]}" lets it start on every node'
     return CheckWarning(owner=server.get("id", ""), message=message, hint=hint)
 
@@ -134,7 +134,7 @@ def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> 
 
     name: the virtual IP it listens on. near: the colocated one. pair: the name=value setting that corrects it.
     """
-    message = f"listens on the address of {name}, but is colocated with {near}"
+    message = f"the resource listens on the address of {name}, but is colocated with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")
 
 
@@ -154,7 +154,9 @@ def _missing_colocation_warning(server: Element, bringer: Element) -> CheckWarni
         hint = f"put {name} before {own} in the group {group}"
     elif group := _group_of(bringer):
         hint = f"put {own} after {name} in the group {group}"
-    return CheckWarning(owner=own, message=f"needs the address of {name}, and may run on another node", hint=hint)
+    return CheckWarning(
+        owner=own, message=f"the resource needs the address of {name}, but may run on a different node", hint=hint
+    )
 
 
 def _missing_order_warning(server: Element, name: str) -> CheckWarning:
@@ -163,7 +165,7 @@ def _missing_order_warning(server: Element, name: str) -> CheckWarning:
     hint = f"`configure order {own}-after-{name} Mandatory: {name} {own}` starts the address first"
     if name in members and group is not None and group.tag == "group":
         hint = f"put {name} before {own} in the group {group.get('id')}"
-    return CheckWarning(owner=own, message=f"may start before its virtual IP {name}", hint=hint)
+    return CheckWarning(owner=own, message=f"the resource may start before its virtual IP {name}", hint=hint)
 
 
 def _is_standalone(address: set[str], links: Iterable[Link]) -> bool:

@@ -39,7 +39,7 @@ def check_device_addresses(config: Configuration, elements: list[Element]) -> It
         if address is None or address.required:
             continue  # missing required parameters are reported elsewhere
         if not device.params.keys() & {_WHERE, address.former} and not is_true(device.params.get(_ITSELF)):
-            message = "has no ip parameter, so it cannot reach a device or fence any node"
+            message = "the fencing resource has no ip parameter, so it cannot reach a device or fence any node"
             yield CheckWarning(owner=device.id, message=message, hint=f"add params {_WHERE}=…")
 
 
@@ -50,7 +50,7 @@ def check_host_lists(config: Configuration, elements: list[Element]) -> Iterator
     for device, info in _devices(config, elements):
         where = device.params.get(_WHERE)
         if where and info.actions and info.action("list") is None and not device.params.keys() & {*_HOST_PARAMETERS}:
-            message = f"controls only the host at {where}, but would be used to fence every node"
+            message = f"the device controls only the host at {where}, but would be used to fence every node"
             yield CheckWarning(
                 owner=device.id,
                 message=message,

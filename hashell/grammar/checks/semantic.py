@@ -331,7 +331,9 @@ def _check_meta_attributes(config: Configuration, element: Element) -> Iterator[
     for pair in element.findall("meta_attributes/nvpair"):
         name = pair.get("name")
         if name in ("collocated", "ordered") and element.tag == "group" and _is_false(pair.get("value")):
-            yield _error(element, f"{name}=false of a group is deprecated", "write constraints with a set instead")
+            yield _error(
+                element, f"{name}=false on a group is deprecated", "use constraints with a resource set instead"
+            )
         elif name and name not in known:
             yield _warning(
                 element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"

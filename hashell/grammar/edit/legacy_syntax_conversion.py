@@ -269,7 +269,11 @@ def _move_to_defaults(
     typed, value = pair.get("name", ""), pair.get("value", "")
     section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]
     if not _is_unconditional(statement.element):
-        raise statement_error(statement, f"cannot convert {typed} under a rule", f"set {name} in {section} instead")
+        raise statement_error(
+            statement,
+            f"cannot convert the obsolete property {typed}, because it depends on a rule",
+            f"set {name} in {section} instead",
+        )
     detach(pair)
     given = [each.element for each in statements if each.keyword == section and _is_unconditional(each.element)]
     stored = list(filter(_is_unconditional, cib.configuration.iterfind(f"{section}/meta_attributes")))

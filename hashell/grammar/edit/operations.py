@@ -21,7 +21,8 @@ def own_operations(element: Element, hint: str = "change them where they are def
         return etree.SubElement(element, "operations")
     if operations.get("id-ref"):
         raise object_error(
-            f"{element.get('id')} refers to the operations {operations.get('id-ref')} and has none of its own", hint
+            f"{element.get('id')} has no operations of its own: it uses the shared list {operations.get('id-ref')}",
+            hint,
         )
     return operations
 

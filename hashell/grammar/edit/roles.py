@@ -86,7 +86,7 @@ def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> N
         return
     set_meta(cib, name, "target-role", role, follow=follow)
     if role == "Started" and (above := _find_stopped_ancestor(cib, cib.command_target(name))):
-        cib.note(f"{name} waits for {above}, which is stopped; `resource start {above}` starts all of it")
+        cib.note(f"{name} cannot start while its parent {above} is stopped; `resource start {above}` starts all of it")
 
 
 def _find_stopped_ancestor(cib: Cib, element: Element) -> str:

@@ -61,7 +61,7 @@ def compile_re2(pattern: str, *, groups: bool = False) -> Pattern:
 
 def _check_length(pattern: str) -> str:
     if len(pattern) > _LONGEST:
-        raise PatternError("too long")
+        raise PatternError("the pattern is too long")
     return pattern
 
 
@@ -137,7 +137,7 @@ class _Translation:
 
     def _repeat(self, times: str) -> None:
         if not self._repeatable:
-            raise PatternError("nothing to repeat")
+            raise PatternError("a repetition operator has nothing to repeat")
         self._parts[-1] = f"(?:{self._parts[-1]}){times}"
 
     def _read_escape(self) -> str:

@@ -176,7 +176,7 @@ class Netlink:
         for answer in self.ask(kind, _DUMP, body):
             found.append(answer)
             if most and len(found) > most:
-                raise OSError(errno.E2BIG, "too many")
+                raise OSError(errno.E2BIG, "the netlink dump has too many entries")
         return found
 
     def ask(self, kind: int, flags: int, body: bytes) -> Iterator[tuple[int, bytes]]:

@@ -47,7 +47,8 @@ class CorosyncEditor(CorosyncText):
             )
         if not 0 <= index < len(sections):
             raise change_refused_error(
-                f"there are {len(sections)} sections {name}", f"the index is from 0 to {len(sections) - 1}"
+                f"section index {index} is out of range for {name} in corosync.conf",
+                f"the index is from 0 to {len(sections) - 1}",
             )
         self._put(sections[index], key, value)
 
@@ -213,11 +214,14 @@ class CorosyncEditor(CorosyncText):
         transport = self.value("totem.transport", "knet")
         if transport != "knet":
             raise change_refused_error(
-                f"transport {transport} has one link", f"knet has up to {MAX_LINKS}: corosync set totem.transport knet"
+                f"transport {transport} supports only one link",
+                f"knet supports up to {MAX_LINKS}: corosync set totem.transport knet",
             )
         missing = [name for name in self.names() if name not in addresses]
         if missing:
-            raise change_refused_error(f"no address for {', '.join(missing)}", "a link needs an address of every node")
+            raise change_refused_error(
+                f"the new link has no address for {', '.join(missing)}", "a link needs an address of every node"
+            )
         free = next((n for n in range(MAX_LINKS) if n not in self.links()), None)
         if free is None:
             raise change_refused_error(f"there are {MAX_LINKS} links already, which is the maximum")
@@ -266,7 +270,9 @@ class CorosyncEditor(CorosyncText):
         if number not in links:
             raise change_refused_error(f"there is no link {number}", f"links: {' '.join(map(str, links))}")
         if len(links) == 1:
-            raise change_refused_error(f"link {number} is the only one", "the cluster needs at least one link")
+            raise change_refused_error(
+                f"cannot remove link {number}: it is the only one", "the cluster needs at least one link"
+            )
         for position, _ in enumerate(self.nodes()):
             self.drop(f"nodelist.node.ring{number}_addr", position)
         section = self._interface(number)

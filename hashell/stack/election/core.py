@@ -116,7 +116,11 @@ class Election:
         if not can_win or self.name not in active:
             return self._lose(sender, owner, number, now) if vote.get("crm_task") == "vote" else []
         if owner == self.node_id and integer(number) != self.round:
-            return [LogLine("debug", f"ignored {vote.get('crm_task')} from {sender} for round {number}: superseded")]
+            return [
+                LogLine(
+                    "debug", f"ignored {vote.get('crm_task')} from {sender} for election round {number}: superseded"
+                )
+            ]
         if sender not in active:
             return [LogLine("info", f"ignored an election message from {sender}: not an active member")]
         if vote.get("crm_task") == "no-vote" or sender == self.name:
@@ -165,7 +169,11 @@ class Election:
 
     def _count(self, sender: str, owner: str, task: str, active: Sequence[str]) -> list[Effect]:
         if owner != self.node_id:
-            return [LogLine("error", f"ignored {task} from {sender} for the election of node {owner}")]
+            return [
+                LogLine(
+                    "error", f"ignored {task} from {sender} in an election that node {owner} started, not this node"
+                )
+            ]
         if self.state is not ElectionState.IN_PROGRESS:
             return []
         self.voted[sender] = task

@@ -85,7 +85,7 @@ class Plan:
         except (KeyError, TypeError, OverflowError) as error:
             raise ValueError(f"missing or invalid field: {error}") from None
         if not (plan.prefix.isprintable() and plan.name.isprintable()):
-            raise ValueError("a name contains unprintable characters")
+            raise ValueError("the cluster name or IPC prefix contains unprintable characters")
         numbers = 1 <= plan.nodes <= NODES_MAX and 0 <= plan.remotes <= REMOTES_MAX
         if not numbers or not 1024 <= plan.port <= 65535:
             raise ValueError("the node count or port is out of range")

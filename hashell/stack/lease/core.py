@@ -76,7 +76,7 @@ class Lease:
         self.nodes = tuple(sorted(nodes))
         self.silence = silence
         self.closed = closed
-        self.obstacle = "the ring has not formed yet"  # why this node must have no lease, or ""
+        self.obstacle = "the membership has not formed yet"  # why this node must have no lease, or ""
         self.ring = NO_RING
         self.members: tuple[int, ...] = ()
         self.doubt = True

@@ -143,7 +143,7 @@ class InterfaceWatcher:
 
     def _do(self, listed: AddressTracker, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
         if not self._filter.is_pinned():
-            log.warning("the lease filter's pins were removed from %s; pinning it again", HOME)
+            log.warning("the fencing lease's pinned eBPF objects were removed from %s; restoring them", HOME)
             self._filter.pin_again()
         if self._notes is not None:
             adopt(self._filter, self._notes)

@@ -138,7 +138,7 @@ def put_filter(card: int, program: int) -> None:
         try:
             name = socket.if_indextoname(card)
         except OSError:
-            raise OSError(errno.ENODEV, "the interface was removed") from None
+            raise OSError(errno.ENODEV, "the network interface was removed") from None
         raise OSError(
             errno.EBUSY,
             f"{name} has an ingress qdisc, which excludes egress filters before Linux 6.6; "

@@ -80,7 +80,7 @@ class AgentRuns:
         try:
             result = await self._registry.run(job)
         except Exception as error:
-            log.exception("%s of %s failed inside the executor", job.action, job.resource)
+            log.exception("internal error in the executor during the %s operation of %s", job.action, job.resource)
             result = OperationResult(1, ExecStatus.ERROR, f"Internal error of the executor: {error}")
         if job.action != "meta-data":
             result = self._log_output(job, result, secrets)

@@ -110,7 +110,7 @@ class Executor:
         """Handle one client request."""
         known = self._clients.get(client)
         if known is None:
-            return [LogLine("warning", f"ignored a request from unknown client {client}")]
+            return [LogLine("warning", f"ignored an executor request from unknown client {client}")]
         op = element.get("lrmd_op") or ""
         self._call_id += 1
         request = _Request(known, request_id, element, self._call_id, now, integer(element.get("lrmd_callopt")))
@@ -290,7 +290,11 @@ class Executor:
         if alert is not None:
             return self._alert_finished(alert, result, now, wall)
         effects = self._queues.finished(run, result, now, wall)
-        return [LogLine("debug", f"ignoring the result of unknown agent run {run}")] if effects is None else effects
+        return (
+            [LogLine("debug", f"ignoring an agent result that matches no running operation (id {run})")]
+            if effects is None
+            else effects
+        )
 
     def _notify_result(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
         """Send an operation's result to its client, or to all privileged clients."""

@@ -69,7 +69,7 @@ class ExecutorBase(Daemon[Executor]):
         if request.wants_response:
             super().request(client, request)
         else:
-            log.warning("dropped a request from %r that does not ask for a response", client)
+            log.warning("dropped an executor request from %r: its IPC flags do not ask for a response", client)
 
     def refused(self, client: Client, request: Request, verdict: Verdict) -> None:
         self.perform(self.core.refuse(client.id, request.id, denied=verdict is Verdict.DENIED))
@@ -84,6 +84,6 @@ class ExecutorBase(Daemon[Executor]):
         except HashellError as error:
             reason = error.diagnostics[0].text()
         except Exception as error:  # a broken agent or invalid name must not crash the executor
-            log.exception("cannot get the metadata of %s", agent)
+            log.exception("cannot get the metadata of agent %s", agent)
             reason = f"Internal error of the executor: {error}"
         self.perform(self.core.metadata(agent, text, reason))

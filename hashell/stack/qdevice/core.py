@@ -322,7 +322,11 @@ class Qdevice:
 
     def _down(self, reason: str, close: bool = True) -> None:
         if reason != self.last_error:
-            self._out.append(LogLine("warning", f"no quorum server at {self.config.host}:{self.config.port}: {reason}"))
+            self._out.append(
+                LogLine(
+                    "warning", f"no connection to the quorum server at {self.config.host}:{self.config.port}: {reason}"
+                )
+            )
         self.last_error = reason
         self.state = State.DOWN
         self._buffer.clear()

@@ -101,7 +101,7 @@ async def _read_heuristics(text: Callable[[str, str], Awaitable[str]]) -> tuple[
     prefix = "quorum.device.heuristics."
     mode = await text(prefix + "mode", "off")
     if mode not in ("on", "sync", "off"):
-        raise HashellError(BadDevice(problem=f"the mode of heuristics cannot be {mode}", advice="on, sync or off"))
+        raise HashellError(BadDevice(problem=f"the heuristics mode cannot be {mode}", advice="on, sync or off"))
     device, sync = [
         await text(f"quorum.device.{key}", default)
         for key, default in (("timeout", "10000"), ("sync_timeout", "30000"))
@@ -111,7 +111,9 @@ async def _read_heuristics(text: Callable[[str, str], Awaitable[str]]) -> tuple[
     defaults = {"timeout": int(device) // 2, "sync_timeout": int(sync) // 2, "interval": int(device) * 3}
     found = [await text(prefix + key, str(default)) for key, default in defaults.items()]
     if not all(number.isdigit() for number in found):
-        raise HashellError(BadDevice(problem="the times of heuristics must be numbers", advice="milliseconds"))
+        raise HashellError(
+            BadDevice(problem="the heuristics timeouts and interval must be numbers", advice="milliseconds")
+        )
     return mode, [max(_LEAST_SECONDS, int(number) / 1000) for number in found]
 
 
@@ -120,11 +122,17 @@ async def run_heuristic(command: str, seconds: float) -> bool:
     try:
         process = await RunningProcess.begin(shlex.split(command), env=os.environ, cwd=Path("/"))
     except (OSError, ValueError) as error:
-        log.warning("heuristics: %s: %s", command, getattr(error, "strerror", "") or error)
+        log.warning(
+            "cannot run the quorum device heuristics command %s: %s", command, getattr(error, "strerror", "") or error
+        )
         return False
     result = await process.wait(seconds)
     if result.returncode != 0:
-        log.info("heuristics: %s: %s", command, "timed out" if result.timed_out else f"status {result.returncode}")
+        log.info(
+            "the quorum device heuristics command %s failed: %s",
+            command,
+            "timed out" if result.timed_out else f"status {result.returncode}",
+        )
     return result.returncode == 0
 
 
@@ -219,7 +227,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         try:
             self.perform(self.core.configuration(await self._nodes()))
         except (CorosyncError, OSError, TimeoutError) as error:
-            log.warning("the nodelist cannot be read: %s", error)
+            log.warning("the quorum device cannot read the nodelist: %s", error)
 
     def _examine(self, effect: RunHeuristics) -> None:
         if self._examination is not None:

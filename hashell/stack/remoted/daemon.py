@@ -120,7 +120,7 @@ class RemoteNodeDaemon(ExecutorBase):
             self.end(ExitCode.OK)
         elif not self._leaving:
             self._leaving = True
-            log.info("asking the cluster to move all resources away")
+            log.info("asking the cluster to move all resources off this remote node")
             self._service.stopping()
             self._notify(host, from_remote("shutdown_req", "0"))
 
@@ -142,11 +142,11 @@ class RemoteNodeDaemon(ExecutorBase):
         self._hosts[host.id] = host
         stream.on_message = lambda element: self._handle_message(host, element)
         stream.on_closed = lambda reason: self._handle_disconnect(host, reason)
-        log.info("connection from %s", stream.peer)
+        log.info("accepted a Pacemaker Remote connection from %s", stream.peer)
         self.perform(self.core.connected(host.id, host=True))
 
     def _handle_disconnect(self, host: _Host, reason: str) -> None:
-        log.info("connection from %s ended: %s", host.stream.peer, reason)
+        log.info("the Pacemaker Remote connection from %s ended: %s", host.stream.peer, reason)
         del self._hosts[host.id]
         self._relay.remove_host(host.id)
         self._endpoints.follow()
@@ -179,7 +179,7 @@ class RemoteNodeDaemon(ExecutorBase):
             log.info("the cluster leaves the resources running because of maintenance mode")
             self.end(ExitCode.OK)
         elif op == "shutdown_ack":
-            log.info("the cluster is moving all resources away")
+            log.info("the cluster is moving all resources off this remote node")
         else:
             self._relay.heard(host.id, element)
 
@@ -218,7 +218,7 @@ async def _store(files: dict[str, str], folder: Path) -> None:
     try:
         await asyncio.to_thread(schemas.store, files, folder)
     except OSError as error:
-        log.warning("schemas of the cluster cannot be stored in %s: %s", folder, error.strerror)
+        log.warning("cannot store the cluster's CIB schemas in %s: %s", folder, error.strerror)
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:

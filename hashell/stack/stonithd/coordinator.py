@@ -126,7 +126,7 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
     if host in drive.answers:
         drive.answers[host].offers.clear()
     if host == drive.peer and not drive.resetting:
-        reason = "The node that was fencing is gone"
+        reason = "The node that was executing the fencing left the cluster"
         return handle_action_result(drive, host, Outcome(ExecStatus.NOT_CONNECTED, 1, reason))
     return []
 

@@ -102,7 +102,7 @@ class Fencer(Operations):
         """Handle a request from a local client."""
         known = self._clients.get(client)
         if known is None:
-            return [LogLine("warning", f"ignored a request from unknown client {client}")]
+            return [LogLine("warning", f"ignored a fencer request from unknown client {client}")]
         op = element.get("st_op") or element.get("crm_task") or ""
         if op == "register":
             known.name = f"{element.get('st_clientname') or 'client'}.{known.pid}"
@@ -182,7 +182,7 @@ class Fencer(Operations):
     def _execute(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_device_id")
         if data is None:
-            outcome = Outcome(ExecStatus.INVALID, _UNKNOWN, "An action needs a device to do it")
+            outcome = Outcome(ExecStatus.INVALID, _UNKNOWN, "The request does not specify a fence device")
             return [self._answer(call, messages.reply(call.element, outcome))]
 
         def send(answer: etree._Element) -> list[Effect]:
@@ -311,7 +311,7 @@ class Fencer(Operations):
             return [
                 LogLine(
                     "warning",
-                    f"message {quote_for_log(op or element.tag)} of {sender} has an unknown type and was ignored",
+                    f"ignored a fencer message of unknown type {quote_for_log(op or element.tag)} from {sender}",
                 )
             ]
         return handler(sender, element, at)
@@ -331,7 +331,9 @@ class Fencer(Operations):
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
         action = element.get("st_device_action") or ""
         if not ident or not target or action not in FENCING_ACTIONS:
-            return [LogLine("warning", f"ignored a query from {sender} that lacks an operation, target or action")]
+            return [
+                LogLine("warning", f"ignored a fencing query from {sender} that lacks an operation, target or action")
+            ]
         if ident not in self.history.ops:
             asked = FenceOp.from_request(element, ident, target, action, sender, at.wall)
             self.history.add(self._needless.note(asked, at.now))

@@ -225,7 +225,7 @@ class FencerDaemon(Daemon[Fencer]):
         except SecretMissing as error:
             result = FenceResult(1, ExecStatus.NO_SECRETS, str(error))
         except Exception as error:
-            self.log.exception("agent %s could not be run", job.agent)
+            self.log.exception("fence agent %s could not be run", job.agent)
             result = FenceResult(1, ExecStatus.ERROR, f"Internal error of the fencer: {error}")
         self.perform(self.core.agent_ended(run, result, self.now()))
 
@@ -246,7 +246,7 @@ class FencerDaemon(Daemon[Fencer]):
         except HashellError as error:
             self.log.warning("%s", error)
         except Exception:  # a broken agent or an invalid agent name must not terminate the fencer
-            self.log.exception("cannot read the metadata of agent %s", agent)
+            self.log.exception("cannot read the metadata of fence agent %s", agent)
         self.perform(self.core.metadata(agent, meta, self.now()))
 
 

@@ -89,7 +89,9 @@ class RunQueue:
         self._waiting.setdefault(device.id, []).append(run)
         effects: list[Effect] = [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
         if run.delayed:
-            effects.append(LogLine("notice", f"{action} of {target} with {device.id} waits for {delay:g} s"))
+            effects.append(
+                LogLine("notice", f"delaying {action} of {target} with fence device {device.id} by {delay:g} s")
+            )
         effects += self._advance(device.id, now)
         if not contended and self._is_contended(device):
             looks = [r for r in self._active.values() if r.device.id == device.id and r.is_monitor]

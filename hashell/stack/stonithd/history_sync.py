@@ -15,7 +15,7 @@ from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
-_EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while it was in charge")
+_EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while coordinating this operation")
 
 
 @dataclass

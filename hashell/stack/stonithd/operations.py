@@ -88,7 +88,10 @@ class Operations:
         """Ask another fencer to coordinate the fencing of this node."""
         self._relayed[op.id] = to
         message = messages.relay(op, command, data, DEFAULT_TIMEOUT)
-        return [LogLine("notice", f"{op.action} of this node is relayed to {to}"), SendPeer(message, to)]
+        return [
+            LogLine("notice", f"asking {to} to coordinate the fencing ({op.action}) of this node"),
+            SendPeer(message, to),
+        ]
 
     def _in_charge_of(self, op: FenceOp) -> str:
         """Return the node that must finish a fencing operation: the one it was handed to, or else its originator."""
@@ -119,7 +122,10 @@ class Operations:
         drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
-            return [LogLine("warning", "not connected to the cluster"), *end(drive, NO_DEVICE)]
+            return [
+                LogLine("warning", f"cannot fence {op.target}: the fencer is not connected to the cluster"),
+                *end(drive, NO_DEVICE),
+            ]
         return self._announce_timeout(drive, coordinator.begin(drive))
 
     def _drives_for(self, target: str) -> list[OwnedOperation]:

@@ -32,7 +32,7 @@ def change_devices(table: DeviceTable, element: etree._Element, now: float) -> R
     agent = (data.get("agent") or "") if data is not None else ""
     new = element.get("st_op") == "st_device_register"
     if data is None or not ident or (new and not agent):
-        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A device needs an id and an agent"))
+        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A fence device needs an id and an agent"))
     if not new:
         return RegistrationResult(SUCCESS, ident, table.remove(ident, api=True, now=now))
     params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
@@ -46,9 +46,11 @@ def change_levels(topology: Topology, element: etree._Element) -> RegistrationRe
     level = read_level(data) if data is not None else None
     if level is None:
         rc = 2 if data is not None else _UNKNOWN
-        return RegistrationResult(Outcome(ExecStatus.INVALID, rc, "A level needs a target and an index"))
+        return RegistrationResult(Outcome(ExecStatus.INVALID, rc, "A fencing level needs a target and an index"))
     if element.get("st_op") == "st_level_remove":
         topology.remove(level[0], level[1])
     elif not topology.add(*level):
-        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A level needs an index from 1 to 9 and devices"))
+        return RegistrationResult(
+            Outcome(ExecStatus.INVALID, 2, "A fencing level needs an index from 1 to 9 and devices")
+        )
     return RegistrationResult(SUCCESS, f"{level[0].value}[{level[1]}]")

@@ -131,7 +131,7 @@ class SelfFencing:
         told = known.get(target.lower(), 0)
         if told or (told is None and self.have_watchdog):
             return True, None
-        why = "no watchdog resets" if target.lower() in known else "nobody knows whether a watchdog resets"
+        why = "no watchdog resets" if target.lower() in known else "it is unknown whether a watchdog resets"
         return False, replace(NO_DEVICE, reason=f"{why} {target}")
 
     def must_leave(self, members: Collection[str], now: float, *, guarded: bool) -> bool:

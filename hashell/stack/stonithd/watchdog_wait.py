@@ -23,7 +23,7 @@ from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
 
 # Retries, a second apart, if a hashell target reports no watchdog. Its fencer may have only just started.
 _ORDERS = 5
-_PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
+_PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node rejoined, possibly without having been reset")
 _STILL_MEMBER = Outcome(ExecStatus.TIMEOUT, 1, "The node did not reset itself: it is still a cluster member")
 _NO_QUORUM = Outcome(ExecStatus.ERROR, 1, "Watchdog fencing needs quorum: the node may be in the quorate partition")
 

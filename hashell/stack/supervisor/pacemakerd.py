@@ -77,7 +77,7 @@ class PacemakerdService(Daemon[None]):
             try:
                 self._control.send(json.dumps(note).encode())
             except OSError as error:
-                self.log.error("cannot send to the supervisor: %s", error)
+                self.log.error("cannot send a message to the hashelld supervisor process: %s", error)
 
     def heard(self) -> None:
         """Process the supervisor's report of the node's state and its daemons' liveness."""

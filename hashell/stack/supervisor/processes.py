@@ -384,7 +384,7 @@ class NodeProcess:
                 control[0].close()
             code = self._child(spec, parent, words[1], control[1] if control is not None else None)
         except BaseException:
-            log.exception("%s could not be started", spec.name)
+            log.exception("daemon %s could not be started", spec.name)
         finally:
             logging.shutdown()
             os._exit(code & 0xFF)
@@ -410,7 +410,7 @@ class NodeProcess:
         try:
             module = importlib.import_module(spec.module)
         except ImportError as error:
-            log.exception("%s cannot be imported", spec.module)
+            log.exception("the daemon's Python module %s cannot be imported", spec.module)
             os.write(words, f"{spec.module} cannot be imported: {error}".encode()[:_WORDS_LIMIT])
             return int(ExitCode.NOT_INSTALLED)
         if spec.name != core.EXECUTOR:  # resources must inherit the unchanged limit

@@ -98,7 +98,7 @@ class Watchdog:
             if not self._stop():
                 self._pass_to_feeder()
         except (OSError, subprocess.CalledProcessError) as error:
-            log.critical("cannot stop or feed %s: %s; it will reset this host", self.path, error)
+            log.critical("cannot stop or feed watchdog %s: %s; it will reset this host", self.path, error)
             return False
         finally:
             if self._fd >= 0:
@@ -125,8 +125,8 @@ class Watchdog:
         start_feeder(self.path, self._fd)
         self._has_feeder = True
         log.warning(
-            "cannot stop %s: its driver refuses (nowayout); hashell-watchdog-feeder feeds it until the cluster uses it "
-            "again, and killing that process resets this host",
+            "cannot stop watchdog %s: its driver refuses (nowayout); hashell-watchdog-feeder feeds it until the "
+            "cluster uses it again, and killing that process resets this host",
             self.path,
         )
 

@@ -170,7 +170,11 @@ class WatchdogManager:
         if not armed:
             self._refusal, seconds = "", watchdog.resets_in
             self._keeper.seconds = seconds
-            log.info("%s resets this host if it hangs or has no majority for %d s", watchdog.path, seconds)
+            log.info(
+                "watchdog %s is armed: it resets this host if it hangs or has no majority for %d s",
+                watchdog.path,
+                seconds,
+            )
             publish_reset_timeout(self._settings, seconds * 1000)
 
     def _refuse(self, reason: str) -> None:

@@ -57,7 +57,10 @@ class ShutdownVote:
             await self._votes.connect()
             while await self._is_needed(time.monotonic() - began):
                 if not logged:
-                    log.info("keeping this node's vote while other nodes stop: without quorum they would be reset")
+                    log.info(
+                        "delaying shutdown while other nodes stop: without this node's vote, "
+                        "their watchdogs would reset them"
+                    )
                     logged = True
                 heartbeat()
                 await asyncio.sleep(_POLL_SECONDS)

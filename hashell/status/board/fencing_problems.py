@@ -137,7 +137,7 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
             )
         if board.maintenance and board.have_quorum and event is None and not bare:
             what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
-            remedy, advice = "maintenance off", "; {} ends that"
+            remedy, advice = "maintenance off", "; {} ends maintenance"
         yield Problem(
             state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
             remedy,

@@ -123,19 +123,19 @@ def _maintenance(board: Board) -> Iterator[Problem]:
     if board.maintenance:
         if not board.turns:  # otherwise the migration or upgrade is reported instead
             what = "the cluster is in maintenance: nothing is monitored, so the status may be out of date"
-            yield Problem(what, "maintenance off", "; {} ends that", state=MAINTENANCE)
+            yield Problem(what, "maintenance off", "; {} ends maintenance", state=MAINTENANCE)
         return
     resting = [node.name for node in board.nodes if node.state == "maintenance" or node.maintenance]
     for name in resting:
         what = f"{name} is in maintenance: its resources are not monitored"
-        yield Problem(what, f"node ready {name}", "; {} ends that", "node", name, name, state=MAINTENANCE)
+        yield Problem(what, f"node ready {name}", "; {} ends maintenance", "node", name, name, state=MAINTENANCE)
     for view in board.highest(lambda each: not each.managed and not each.blocked and not each.orphan):
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
             what = f"{view.id} is in maintenance and not monitored"
-            yield Problem(what, f"resource maintenance {view.id} off", "; {} ends that", "resource", view.id)
+            yield Problem(what, f"resource maintenance {view.id} off", "; {} ends maintenance", "resource", view.id)
         elif not view.maintenance and not board.no_device:  # without a fence device, all resources are unmanaged
             what = f"{view.id} is unmanaged: it is not restarted if it fails"
-            yield Problem(what, f"resource manage {view.id}", "; {} changes that", "resource", view.id)
+            yield Problem(what, f"resource manage {view.id}", "; {} makes it managed again", "resource", view.id)
 
 
 def _move_notices(board: Board) -> Iterator[Problem]:

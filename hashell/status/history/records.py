@@ -146,7 +146,7 @@ class Records:
         found = [i for i in self.inputs() if first <= i.number <= last]
         if not found:
             raise failed(
-                f"there are no transitions {word} in {self.source}",
+                f"there are no transitions in the range {word} in {self.source}",
                 "`history peinputs` lists them",
                 reason="no-such-transition",
             )

@@ -105,7 +105,8 @@ def _check_missing_nodes(view: RingView) -> str:
     if not gone:
         return ""
     return (
-        f"{', '.join(map(view.name, gone))} {'are' if len(gone) > 1 else 'is'} not in the ring: start the cluster there"
+        f"{', '.join(map(view.name, gone))} {'are' if len(gone) > 1 else 'is'} not in the membership: "
+        "start the cluster there"
     )
 
 

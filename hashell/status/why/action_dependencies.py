@@ -187,7 +187,14 @@ def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
             element = case.elements.get(id)
             lift = f"configure delete {id}" if element is not None and element.tag == "rsc_order" else ""
             what = f"{cause.rsc.display_id()} {verb.get(cause.task, 'changes')}"
-            found.append(Cause(kind="ordering", id=id, remedy=lift, text=f"{what}, and the two are ordered"))
+            found.append(
+                Cause(
+                    kind="ordering",
+                    id=id,
+                    remedy=lift,
+                    text=f"{what}, and there is an ordering dependency between the two",
+                )
+            )
     if found:
         return shortest_first(found)
     for action in required(rsc, "stop", "start", "demote", "promote"):

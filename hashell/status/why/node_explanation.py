@@ -89,7 +89,7 @@ def explain_node(
 def explain_voter(name: str, *, here: bool) -> Explanation:
     """Explain the state of a voter, which is not in the CIB. `here` is whether it is a current member."""
     text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
-    missed = Cause(kind="offline", node=name, text="its vote is missing", remedy=f"cluster start {name}")
+    missed = Cause(kind="offline", node=name, text="its quorum vote is missing", remedy=f"cluster start {name}")
     answer = Answer(question="state", text=text, causes=() if here else (missed,))
     return Explanation(resource="", node=name, answers=(answer,))
 

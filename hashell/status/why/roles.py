@@ -100,7 +100,7 @@ def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
                 id=id,
                 node=node.name,
                 value=score,
-                text=f"{score_text(score)} was set by its agent",
+                text=f"its agent set a promotion score of {score_text(score)}",
             )
         )
     for location in (*instance.location_constraints, *rsc.top().location_constraints):

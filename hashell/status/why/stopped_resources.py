@@ -150,7 +150,7 @@ def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
 def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
     """Return the causes common to all nodes or, if there are none, the decisive cause for each node."""
     if not by_node:
-        return [Cause(kind="no-nodes", text="there are no nodes")]
+        return [Cause(kind="no-nodes", text="the cluster has no nodes")]
     keys = [{(cause.kind, cause.id) for cause in causes if not cause.node} for _, causes in by_node]
     shared = set.intersection(*keys)
     common = [cause for cause in by_node[0][1] if not cause.node and (cause.kind, cause.id) in shared]

@@ -130,7 +130,7 @@ def test_what_is_hardly_meant_so_is_told_once() -> None:
     text.set("quorum.two_nodes", "1")
     text.set("nodelist.node.ring1_addr", TWO["node1"])
     told = " ".join(map(str, conf_warnings(str(text), before)))
-    assert "did you mean token?" in told and "did you mean two_node?" in told and "address of two links" in told
+    assert "did you mean token?" in told and "did you mean two_node?" in told and "used by two links" in told
     assert not conf_warnings(str(text), str(text)) and not conf_warnings(before)
 
 

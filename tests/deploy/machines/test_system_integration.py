@@ -70,7 +70,7 @@ def test_a_node_that_runs_stays_when_systemd_refuses_to_start_it_at_boot() -> No
     machine.answers.clear()
     machine.answers["if test"] = (1, b"")
     enable_running(told.append, machine)
-    assert [one.severity for one in told] == ["warning"] and "the node runs" in told[0].text()
+    assert [one.severity for one in told] == ["warning"] and "the node is running" in told[0].text()
 
 
 def test_users_that_cannot_be_made_are_asked_for() -> None:

@@ -118,7 +118,7 @@ def test_missing_packages_are_named(missing: str, message: str) -> None:
 def test_a_machine_without_a_watchdog() -> None:
     with pytest.raises(HashellError, match="node1: there is no watchdog /dev/watchdog .*modprobe softdog"):
         host_operations.check_watchdog(machines(EMPTY, missing="watchdog")[0], "/dev/watchdog", "")
-    with pytest.raises(HashellError, match="hangs is not reset"):
+    with pytest.raises(HashellError, match="is not a watchdog"):
         host_operations.check_watchdog(machines(EMPTY)[0], "/dev/null", "")
     assert host_operations.check_watchdog(machines(EMPTY)[0], "/dev/watchdog", "") == ""
 

@@ -19,23 +19,23 @@ DRBD = "primitive drbd ocf:linbit:drbd params drbd_resource=r0\nclone ms drbd me
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (f"{FS}{WEB}group g web fs", "web starts before fs, which provides /srv/web/apache.conf"),
+        (f"{FS}{WEB}group g web fs", "web: the resource starts before fs, which provides /srv/web/apache.conf"),
         (f"{FS}{WEB}group g fs web", ""),
-        (f"{FS}{WEB}order o web fs", "web starts before fs"),
+        (f"{FS}{WEB}order o web fs", "web: the resource starts before fs"),
         (f"{FS}{WEB}order o Optional: web fs", ""),
         (f"{FS}{WEB}", ""),
         (f"{FS}{WEB}{FS.replace('primitive fs', 'primitive other')}group g fs web\norder o g other", ""),
-        (f"{FS}{VG}group g fs vg", "fs starts before vg, which provides /dev/data/web"),
+        (f"{FS}{VG}group g fs vg", "fs: the resource starts before vg, which provides /dev/data/web"),
         (f"{FS}{VG}group g vg fs", ""),
-        (f"{FS.replace('/dev/data/', '/dev/mapper/data-')}{VG}group g fs vg", "fs starts before vg"),
+        (f"{FS.replace('/dev/data/', '/dev/mapper/data-')}{VG}group g fs vg", "fs: the resource starts before vg"),
         (f"{FS.replace('/dev/data/', '/dev/database/')}{VG}group g fs vg", ""),
-        (f"{TARGET}{UNIT}group g unit target", "unit starts before target"),
-        (f"{FS.replace('data/web', 'drbd/by-res/r0/0')}{DRBD}order o fs ms", "fs starts before drbd"),
+        (f"{TARGET}{UNIT}group g unit target", "unit: the resource starts before target"),
+        (f"{FS.replace('data/web', 'drbd/by-res/r0/0')}{DRBD}order o fs ms", "fs: the resource starts before drbd"),
     ],
 )
 def test_what_is_needed_comes_first(text: str, said: str) -> None:
     config = configured(text)
-    found = [f"{one.owner} {one.message}" for one in check_storage_order(config, list(config.objects()))]
+    found = [one.text() for one in check_storage_order(config, list(config.objects()))]
     assert (len(found), said in "".join(found)) == (bool(said), True)
 
 

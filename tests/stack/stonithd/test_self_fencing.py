@@ -62,7 +62,7 @@ def test_one_that_was_never_heard_is_not_either() -> None:
     bus = cluster("n1", "n2")
     bus.apply("n1", bus.cores["n1"].configure(replace(OPTIONS, nodeids={"n9": "9"}), bus.now))
     assert waited(bus, "n9")[1] == ("10", "1")
-    assert any("nobody knows whether a watchdog resets n9" in line for line in bus.log)
+    assert any("it is unknown whether a watchdog resets n9" in line for line in bus.log)
 
 
 @pytest.mark.parametrize(("guarded", "outcome"), [(("n1", "n2", "n3"), ("0", "0")), (("n1", "n2"), ("10", "1"))])
@@ -237,7 +237,7 @@ def test_a_fencer_that_comes_later_hears_what_lost_nodes_had_said() -> None:
     early.record_greeting("n3", lost.greeting())
     early.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
     late.waiting_ms, late.have_watchdog = 10_000, True
-    assert not late.does("n3", member=True)[0], "nobody knows"
+    assert not late.does("n3", member=True)[0], "it is unknown"
     late.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
     late.record_greeting("n1", early.greeting())
     assert not late.does("n3", member=True)[0] and late.does("n4", member=True)[0]

@@ -89,7 +89,9 @@ def test_an_old_stall_is_history() -> None:
 
 
 def test_a_node_that_is_not_there_is_named() -> None:
-    assert advice(seen({"runtime.members.3.status": "left"})) == "node3 is not in the ring: start the cluster there"
+    assert (
+        advice(seen({"runtime.members.3.status": "left"})) == "node3 is not in the membership: start the cluster there"
+    )
 
 
 def test_a_quiet_ring_keeps_its_token() -> None:

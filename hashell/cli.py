@@ -144,7 +144,10 @@ def reexec_as_user(user: str) -> None:
         try:
             os.execvp("sudo", ["sudo", "-E", "-u", user, "--", *python_command("hashell.cli"), *sys.argv[1:]])
         except OSError as error:
-            print(f"warning: sudo to {user} failed: {error.strerror} (options user '')", file=sys.stderr)
+            print(
+                f"warning: sudo to {user} failed: {error.strerror} (to stop using sudo: options user '')",
+                file=sys.stderr,
+            )
 
 
 def run_shell(options: Options, script: str, words: list[str]) -> int:

@@ -17,23 +17,29 @@ def _parse(words: list[str]) -> argparse.Namespace:
     # Some agents give -d twice, the first one without a value.
     words = [word for word, after in zip(words, [*words[1:], ""]) if not word == after == "-d"]
     options = Options("attrd_updater", "Set, remove and show node attributes that last until the node restarts.")
-    options.value("-n", "--name", text="name of the attribute")
-    options.value("-P", "--pattern", text="regular expression for the names of existing attributes")
-    options.value("-U", "--update", "-v", text="set the value; `value++` and `value+=N` increment it")
-    options.value("-B", "--update-both", text="set the value, and the dampening from --delay")
-    options.switch("-Y", "--update-delay", text="set only the dampening")
+    options.value("-n", "--name", text="name of the node attribute")
+    options.value("-P", "--pattern", text="act on all existing attributes whose names match this regular expression")
+    options.value("-U", "--update", "-v", text="set the attribute to this value; `value++` and `value+=N` increment it")
+    options.value("-B", "--update-both", text="set the attribute to this value, and its dampening to --delay")
+    options.switch("-Y", "--update-delay", text="set the attribute's dampening to --delay, and keep its value")
     options.value("-d", "--delay", text="dampening: how long to delay the CIB write, such as 5s")
     options.switch("-D", "--delete", text="remove the attribute")
-    options.switch("-Q", "--query", text="show the attribute")
-    options.switch("-A", "--all", text="with --query: on all nodes")
+    options.switch("-Q", "--query", text="show the value of the attribute")
+    options.switch("-A", "--all", text="with --query: show the attribute's value on every node")
     options.switch("-R", "--refresh", text="write all attributes into the CIB again")
-    options.value("-N", "--node", text="the node, by default this one")
-    options.value("-l", "--lifetime", "-S", "--section", text="ignored, for compatibility")
-    options.value("-s", "--set", text="id of the set")
-    options.value("-W", "--wait", text="no, local or cluster: wait until the change is visible there")
+    options.value("-N", "--node", text="the node whose attribute to use (default: the local node)")
+    options.value(
+        "-l", "--lifetime", "-S", "--section", text="accepted for compatibility with Pacemaker; has no effect"
+    )
+    options.value("-s", "--set", text="XML id of the attribute set that holds the attribute")
+    options.value(
+        "-W",
+        "--wait",
+        text="wait until the change is visible on this node (local) or all nodes (cluster), or do not wait (no)",
+    )
     options.switch("-p", "--private", text="never write the attribute to the CIB")
-    options.switch("-z", "--utilization", text="a utilization attribute")
-    options.switch("-q", "--quiet", text="ignored, for compatibility")
+    options.switch("-z", "--utilization", text="treat the attribute as a utilization attribute")
+    options.switch("-q", "--quiet", text="accepted for compatibility with Pacemaker; has no effect")
     return options.parse(words)
 
 

@@ -31,28 +31,42 @@ _DEFAULT_TIMEOUT = 30.0
 def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("cibadmin", "Query and edit the CIB as XML.")
     options.command("-Q", "--query", text="show the CIB or a part of it")
-    options.command("-C", "--create", text="add an element that does not exist yet")
-    options.command("-M", "--modify", text="merge the input into an element")
-    options.command("-R", "--replace", text="replace an element with the input")
+    options.command("-C", "--create", text="add the input XML to the CIB as a new element")
+    options.command("-M", "--modify", text="merge the input XML into the matching CIB element")
+    options.command("-R", "--replace", text="replace the matching CIB element with the input XML")
     options.command("-P", "--patch", text="apply a patch from crm_diff")
-    options.command("-D", "--delete", text="remove the first matching element")
+    options.command("-D", "--delete", text="remove the first CIB element that matches the input XML or --xpath")
     options.command("-d", "--delete-all", text="remove all matches of --xpath")
     options.command("-E", "--erase", text="remove the whole configuration")
-    options.command("-B", "--bump", text="increment the epoch")
+    options.command("-B", "--bump", text="increment the epoch (configuration version) of the CIB")
     options.command("-u", "--upgrade", text="convert the CIB to the newest schema")
-    options.add_argument("-a", "--empty", nargs="?", const=HIGHEST_SCHEMA, metavar="SCHEMA", help="show an empty CIB")
-    options.value("-X", "--xml-text", text="the input")
-    options.value("-x", "--xml-file", text="read the input from a file")
-    options.switch("-p", "--xml-pipe", text="read the input from standard input")
+    options.add_argument(
+        "-a",
+        "--empty",
+        nargs="?",
+        const=HIGHEST_SCHEMA,
+        metavar="SCHEMA",
+        help="print the XML of an empty CIB for SCHEMA (default: the newest schema)",
+    )
+    options.value("-X", "--xml-text", text="use this string as the input XML")
+    options.value("-x", "--xml-file", text="read the input XML from this file")
+    options.switch("-p", "--xml-pipe", text="read the input XML from standard input")
     options.value("-o", "--scope", text="limit the command to a section, such as resources")
     options.value("-A", "--xpath", text="limit the command to the matches of an XPath")
-    options.switch("-e", "--node-path", text="show the paths of the matches")
+    options.switch("-e", "--node-path", text="with --xpath: show the path of each matching element instead of its XML")
     options.switch("-n", "--no-children", text="show elements without their children")
-    options.switch("-c", "--allow-create", text="with --modify: create a missing element")
+    options.switch("-c", "--allow-create", text="with --modify: create the element if it does not exist")
     options.switch("-f", "--force", text="confirm --erase, --delete-all or --upgrade")
     options.value("-t", "--timeout", text="seconds to wait for the result", type=duration)
     options.value("-U", "--user", text="apply the ACLs of this user", default=os.environ.get("CIB_user"))  # noqa: SIM112
-    options.switch("-s", "--sync-call", "-l", "--local", "--score", text="always on")
+    options.switch(
+        "-s",
+        "--sync-call",
+        "-l",
+        "--local",
+        "--score",
+        text="accepted for compatibility with Pacemaker; this behaviour is always enabled",
+    )
     given = options.parse(words)
     if not given.command and not given.empty:
         options.error("a command such as --query is required")

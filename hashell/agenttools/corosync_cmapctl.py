@@ -17,13 +17,19 @@ _ABBREVIATIONS = {CmapType.FLOAT: "flt", CmapType.DOUBLE: "dbl", CmapType.STRING
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("corosync-cmapctl", "Show keys of the configuration or statistics map.", pacemaker=False)
-    options.add_argument("keys", nargs="*", metavar="PREFIX", help="show only the keys that begin with PREFIX")
+    options.add_argument("keys", nargs="*", metavar="PREFIX", help="show only the cmap keys that begin with PREFIX")
     options.switch("-g", "--get", text="match key names exactly instead of by prefix")
-    options.switch("-q", "--quiet", text="show only the values")
-    options.value("-m", "--map", text="icmap or stats", choices=_MAPS, default="icmap")
+    options.switch("-q", "--quiet", text="show only the values, without the key names")
+    options.value(
+        "-m",
+        "--map",
+        text="the map to read: icmap (configuration and state) or stats (statistics)",
+        choices=_MAPS,
+        default="icmap",
+    )
     given = options.parse(words)
     if given.get and not given.keys:
-        options.error("-g needs a key")
+        options.error("-g needs a key name, such as totem.token")
     async with connected(CmapClient(settings)) as client:
         await client.use_map(_MAPS[given.map])
         keys = given.keys if given.get else [key for prefix in given.keys or [""] for key in await client.keys(prefix)]

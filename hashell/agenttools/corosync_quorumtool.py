@@ -34,13 +34,13 @@ _DEVICE_FLAGS = {
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("corosync-quorumtool", "Show quorum and membership.", pacemaker=False)
     options.command("-s", "--status", text="show the quorum status, and exit with 2 without quorum (default)")
-    options.command("-l", "--list", text="list the members")
+    options.command("-l", "--list", text="list the member nodes and their votes")
     options.command("-e", "--expected", operand="VOTES", text="change the expected votes; this can cause split-brain")
-    options.switch("-i", "--addresses", text="show addresses instead of names")
+    options.switch("-i", "--addresses", text="show the nodes' IP addresses instead of their names")
     options.switch("-p", "--parsable", text="always show the Qdevice column")
     given = options.parse(words)
     if given.command == "expected" and not (given.operand.isdecimal() and 0 < int(given.operand) < 2**31):
-        options.error("-e needs a positive number")
+        options.error("-e needs a positive number of expected votes")
     events: asyncio.Queue[object] = asyncio.Queue()
     async with asyncio.timeout(_TIMEOUT), connected(VotequorumClient(settings, on_event=events.put_nowait)) as client:
         if given.command == "expected":

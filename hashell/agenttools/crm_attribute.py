@@ -32,11 +32,11 @@ Values = list[tuple[str, str]]
 def build_parser(tool: str) -> Options:
     """Return the options that `crm_attribute` and `crm_master` share."""
     options = Options(tool, "Query and change node attributes and cluster options.")
-    options.command("-G", "--query", "--get-value", text="show the value (default)")
-    options.command("-v", "--update", "--attr-value", operand="VALUE", text="set the value")
+    options.command("-G", "--query", "--get-value", text="show the value of the attribute (default)")
+    options.command("-v", "--update", "--attr-value", operand="VALUE", text="set the attribute to VALUE")
     options.command("-D", "--delete", "--delete-attr", text="remove the attribute")
-    options.value("-n", "--name", "--attr-name", text="name of the attribute")
-    options.value("-P", "--pattern", text="regular expression for the names of existing attributes")
+    options.value("-n", "--name", "--attr-name", text="name of the node attribute or cluster option")
+    options.value("-P", "--pattern", text="act on all existing attributes whose names match this regular expression")
     options.add_argument(
         "-p",
         "--promotion",
@@ -48,13 +48,27 @@ def build_parser(tool: str) -> Options:
     options.value("-i", "--id", "--attr-id", text="XML id of the attribute")
     options.value("-s", "--set-name", text="XML id of the attribute's set")
     options.value("-d", "--default", text="with --query: the value to show if the attribute is unset")
-    options.value("-N", "--node", "-U", "--uname", "--node-uname", text="use an attribute of this node")
-    options.value("-t", "--type", "-l", "--lifetime", text=", ".join((*_LIFETIMES, *SECTIONS)), type=str.lower)
-    options.value("-W", "--wait", text="no, local or cluster: where to await it", choices=("no", "local", "cluster"))
-    options.switch("-z", "--utilization", text="use a utilization attribute")
-    options.switch("--score", text="expand value++ and value+=N (always on)")
-    options.switch("-q", "--quiet", "-Q", text="show only the value")
-    options.value("--output-as", text="text, xml or none", choices=("text", "xml", "none"), default="text")
+    options.value("-N", "--node", "-U", "--uname", "--node-uname", text="the node whose attribute to query or change")
+    options.value(
+        "-t",
+        "--type",
+        "-l",
+        "--lifetime",
+        text=f"the attribute's lifetime or CIB section: {', '.join((*_LIFETIMES, *SECTIONS))}",
+        type=str.lower,
+    )
+    options.value(
+        "-W",
+        "--wait",
+        text="wait until the change is visible on this node (local) or all nodes (cluster), or do not wait (no)",
+        choices=("no", "local", "cluster"),
+    )
+    options.switch("-z", "--utilization", text="treat the attribute as a utilization attribute")
+    options.switch("--score", text="has no effect: value++ and value+=N are always treated as increments")
+    options.switch("-q", "--quiet", "-Q", text="show only the attribute's value, without its name and scope")
+    options.value(
+        "--output-as", text="the output format: text, xml or none", choices=("text", "xml", "none"), default="text"
+    )
     options.set_defaults(command="query")
     return options
 
@@ -62,7 +76,7 @@ def build_parser(tool: str) -> Options:
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = build_parser(_TOOL)
     options.command("-L", "--list-options", operand="cluster", text="list the cluster options")
-    options.switch("-a", "--all", text="with --list-options: include advanced options (always on)")
+    options.switch("-a", "--all", text="has no effect: --list-options always includes the advanced options")
     given = options.parse(words)
     if given.command != "list-options":
         return await execute(settings, given, words)
@@ -175,7 +189,7 @@ async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> V
         return [(pair.get("name", ""), pair.get("value", "")) for pair in pairs]
     if given.name and len(pairs) > 1:
         ids = ", ".join(pair.get("id", "") for pair in pairs)
-        raise ToolError(f"{given.name} is set several times; choose one with --id: {ids}", ExitCode.MULTIPLE)
+        raise ToolError(f"attribute {given.name} is set several times; choose one with --id: {ids}", ExitCode.MULTIPLE)
     if given.command == "delete":
         for pair in pairs:
             await _delete(cib, scope, pair, quiet=given.quiet or given.output_as != "text")

@@ -19,10 +19,10 @@ from hashell.settings import NodeSettings
 def run(settings: NodeSettings, words: list[str]) -> int:
     """Print the patch or the patched CIB. Like diff(1), return 1 if the inputs differ."""
     options = Options("crm_diff", "Compare two CIB files, or apply a patch to one.")
-    options.value("-o", "--original", text="file with the original CIB", required=True)
-    options.command("-n", "--new", operand="FILE", text="compare it with this CIB")
-    options.command("-p", "--patch", operand="FILE", text="apply this patch to it")
-    options.switch("-u", "--no-version", text="create a patch that applies to any version")
+    options.value("-o", "--original", text="read the original CIB from this file", required=True)
+    options.command("-n", "--new", operand="FILE", text="compare the original CIB with the CIB in FILE")
+    options.command("-p", "--patch", operand="FILE", text="apply the patch in FILE to the original CIB")
+    options.switch("-u", "--no-version", text="create a patch that applies to any version of the CIB")
     given = options.parse(words)
     if not given.command:
         options.error("--new or --patch is required")

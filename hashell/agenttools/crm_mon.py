@@ -33,16 +33,25 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("crm_mon", "Show the status of the cluster.")
     options.switch("-1", "--one-shot", text="show the status once (the default without --daemonize)")
     options.switch("-d", "--daemonize", text="run in the background, writing to the --output-to file")
-    options.value("-i", "--interval", text="update interval, such as 5 or 5s", default="5")
-    options.value("-p", "--pid-file", text="PID file for --daemonize")
-    options.add_argument("--output-as", choices=("text", "html", "xml", "json"), default="text", help="output format")
-    options.value("--output-to", text="the file to write")
+    options.value("-i", "--interval", text="time between status updates, such as 5 or 5s", default="5")
+    options.value("-p", "--pid-file", text="with --daemonize: write the process id to this file")
+    options.add_argument(
+        "--output-as",
+        choices=("text", "html", "xml", "json"),
+        default="text",
+        help="the format in which to print the status (default: text)",
+    )
+    options.value("--output-to", text="write the status to this file instead of standard output")
     add_options(options.add_argument_group("display options").add_argument)
-    options.switch("-X", "--as-xml", text="XML with the root element of Pacemaker 1")
-    names = f"comma-separated sections: all, none, {', '.join(SECTIONS)}"
-    options.value("-I", "--include", text=names, dest="sections", action="append", type=lambda word: (True, word))
-    options.value("-U", "--exclude", text=names, dest="sections", action="append", type=lambda word: (False, word))
-    options.value("--node", text="show only this node")
+    options.switch("-X", "--as-xml", text="print the status as XML in the legacy format of Pacemaker 1")
+    names = f"these comma-separated status sections: all, none, {', '.join(SECTIONS)}"
+    options.value(
+        "-I", "--include", text=f"show {names}", dest="sections", action="append", type=lambda word: (True, word)
+    )
+    options.value(
+        "-U", "--exclude", text=f"hide {names}", dest="sections", action="append", type=lambda word: (False, word)
+    )
+    options.value("--node", text="show the status of the named node only")
     given = options.parse(words)
     given.output_as = "xml" if given.as_xml else given.output_as
     if given.output_as in ("xml", "json") and (given.sections or given.node):

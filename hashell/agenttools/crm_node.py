@@ -15,12 +15,12 @@ from hashell.settings import NodeSettings
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_node` and return the exit code. Raises HashellError, IpcError or TimeoutError without a cluster."""
     options = Options("crm_node", "Show this node and the members of its cluster.")
-    options.command("-n", "--name", text="the name of this node")
-    options.command("-N", "--name-for-id", operand="ID", text="the name of the node with this id")
-    options.command("-i", "--cluster-id", text="the id of this node")
-    options.command("-l", "--list", text="all nodes with id, name and state")
-    options.command("-p", "--partition", text="the names of the members")
-    options.command("-q", "--quorum", text="1 if there is quorum, else 0")
+    options.command("-n", "--name", text="show the name of the local node")
+    options.command("-N", "--name-for-id", operand="ID", text="show the name of the node with this id")
+    options.command("-i", "--cluster-id", text="show the id of the local node")
+    options.command("-l", "--list", text="list all nodes with their id, name and state")
+    options.command("-p", "--partition", text="list the nodes in the local partition")
+    options.command("-q", "--quorum", text="print 1 if the local partition has quorum, otherwise 0")
     given = options.parse(words)
     if given.command == "name":
         print(await own_name(settings))

@@ -43,7 +43,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
         help="new value of the ticket attribute named by -S",
     )
     options.value("-D", "--delete-attr", text="remove this attribute from the ticket")
-    options.switch("-f", "--force", text="ignored, for compatibility")
+    options.switch("-f", "--force", text="accepted for compatibility with Pacemaker; has no effect")
     options.switch("--revoke-expired", text="revoke all expired tickets")
     given = options.parse(words)
     if given.revoke_expired:

@@ -25,10 +25,17 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     options.command("-S", "--status", operand="NODE", text="show the state of a node's controller")
     options.command("-D", "--dc_lookup", text="show the name of the DC")
     kinds = ("all", "cluster", "guest", "remote")
-    options.add_argument("-N", "--nodes", nargs="?", const="all", choices=kinds, help="list the nodes")
-    options.switch("-B", "--bash-export", text="with --nodes: as shell variables")
+    options.add_argument(
+        "-N",
+        "--nodes",
+        nargs="?",
+        const="all",
+        choices=kinds,
+        help="list the nodes in the CIB, optionally only those of one type",
+    )
+    options.switch("-B", "--bash-export", text="with --nodes: print the nodes as shell export statements")
     options.value("-t", "--timeout", text="time to wait for the reply, such as 5s or 100ms", type=duration)
-    options.switch("-q", "--quiet", text="show only the state or name")
+    options.switch("-q", "--quiet", text="show only the controller state or the node name")
     given = options.parse(words)
     if given.nodes:
         _print_nodes(await read_cib(settings, "crmadmin"), given)

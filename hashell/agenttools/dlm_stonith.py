@@ -49,8 +49,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 def _parse(words: list[str]) -> tuple[int, int]:
     """Return the node id and failure time, from the options or else from NAME=VALUE lines on standard input."""
     options = Options(_TOOL, "Fence a node, unless it has been fenced since it failed.")
-    options.value("-n", "--node", text="the id of the node", type=int)
-    options.value("-t", "--fail_time", text="when it failed, in seconds since the epoch", type=int, default=0)
+    options.value("-n", "--node", text="the id of the node to fence", type=int)
+    options.value("-t", "--fail_time", text="when the node failed, in seconds since the epoch", type=int, default=0)
     words = words or [f"--{line.strip()}" for line in sys.stdin if line.startswith(("node=", "fail_time="))]
     given = options.parse(words)
     if given.node is None:

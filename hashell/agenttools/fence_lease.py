@@ -85,7 +85,7 @@ def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
     """
     state = cib.find(f"status/node_state[@id='{node}']")
     if state is None:
-        return "the cluster does not know what it ran"
+        return "the cluster does not know which resources the node ran"
     overrides = Overrides(next(cib.iterchildren("configuration")))
     query = CibQuery(cib)
     primitives = {each.get("id"): each for each in query.primitives()}

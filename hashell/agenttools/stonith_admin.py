@@ -32,22 +32,37 @@ _ACTIONS = {"fence": "off", "reboot": "reboot", "unfence": "on"}
 
 def _parse(words: list[str]) -> argparse.Namespace:
     options = Options(_TOOL, "Fence nodes, and query fence devices and the fencing history.")
-    options.command("-F", "--fence", operand="NODE", text="turn a node off")
-    options.command("-B", "--reboot", operand="NODE", text="reboot a node")
+    options.command("-F", "--fence", operand="NODE", text="fence a node by turning it off")
+    options.command("-B", "--reboot", operand="NODE", text="fence a node by rebooting it")
     options.command("-U", "--unfence", operand="NODE", text="unfence a node")
     options.command("-C", "--confirm", operand="NODE", text="declare that a lost node is powered off")
-    options.command("-H", "--history", operand="NODE", text="show the last fencing of NODE or '*'; all with --verbose")
+    options.command(
+        "-H",
+        "--history",
+        operand="NODE",
+        text="show the last fencing of NODE ('*' for every node); --verbose shows earlier ones too",
+    )
     options.command("-h", "--last", operand="NODE", text="show when a node was last fenced")
     options.command("-l", "--list", operand="NODE", text="list the devices that can fence a node")
-    options.command("-L", "--list-registered", text="list the devices registered on this node")
-    options.command("-Q", "--query", operand="DEVICE", text="check a device")
-    options.switch("-c", "--cleanup", text="with --history: clear it")
-    options.value("-t", "--timeout", text="seconds to wait for the device", type=duration, default=120.0)
+    options.command("-L", "--list-registered", text="list the fence devices registered on this node")
+    options.command("-Q", "--query", operand="DEVICE", text="check that a fence device responds")
+    options.switch("-c", "--cleanup", text="with --history: clear the fencing history")
+    options.value("-t", "--timeout", text="seconds to wait for the fence device", type=duration, default=120.0)
     options.value("-y", "--delay", text="seconds to wait before fencing; -1 skips all delays", type=int, default=0)
-    options.value("--tolerance", text="accept a fencing at most so many seconds ago", type=duration, default=0.0)
-    options.value("-T", "--tag", text="label of the request in the history")
+    options.value(
+        "--tolerance",
+        text="do not fence a node that was already fenced within this many seconds",
+        type=duration,
+        default=0.0,
+    )
+    options.value("-T", "--tag", text="a label that identifies the request in the fencing history")
     options.switch("-q", "--quiet", text="show only the values")
-    options.value("--output-as", text="text, or xml for --history", choices=("text", "xml"), default="text")
+    options.value(
+        "--output-as",
+        text="the output format: text, or xml (only with --history)",
+        choices=("text", "xml"),
+        default="text",
+    )
     options.refer("-I", "--list-installed", to="ra list")
     options.refer("-M", "--metadata", to="ra info")
     options.refer("-R", "--register", to="configure primitive")

@@ -21,18 +21,25 @@ def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="hashell exporter",
         allow_abbrev=False,
-        description="Prometheus metrics of the cluster under the names of ha_cluster_exporter, at /metrics.",
+        description="Serve the cluster's Prometheus metrics at /metrics, with the names of ha_cluster_exporter.",
     )
-    parser.add_argument("-N", "--node", default="", help="the embedded node to connect to")
+    parser.add_argument(
+        "-N", "--node", default="", help="connect to this node of an embedded (single-host test) cluster"
+    )
     parser.add_argument("-x", "--file", metavar="FILE", default="", help="read a CIB file instead of a live cluster")
-    parser.add_argument("--host", default="0.0.0.0", help="the address to listen on (default: all)")
-    parser.add_argument("--port", type=int, default=PORT, help=f"the port to listen on (default: {PORT})")
+    parser.add_argument(
+        "--host", default="0.0.0.0", help="the address on which to serve the metrics (default: all addresses)"
+    )
+    parser.add_argument(
+        "--port", type=int, default=PORT, help=f"the port on which to serve the metrics (default: {PORT})"
+    )
     parser.add_argument("--once", action="store_true", help="print the metrics once and exit")
     parser.add_argument(
         "--health",
         choices=("local", "all", "off"),
         default="local",
-        help="health checks of this host (local), also of the other hosts and the fence devices (all), or none",
+        help="which health checks to export: this host's (local), "
+        "also those of the other hosts and the fence devices (all), or none (off)",
     )
     return parser
 

@@ -22,14 +22,23 @@ def build_parser() -> argparse.ArgumentParser:
     )
     _add_common_options(parser)
     add, port = parser.add_argument, _build_range_check(int, 0, 65535)
-    add("--host", default="127.0.0.1", help="the address to listen on; TLS is required beyond loopback (the default)")
+    add(
+        "--host",
+        default="127.0.0.1",
+        help="the address to listen on (default: 127.0.0.1); any address other than loopback requires TLS",
+    )
     add("--port", type=port, default=PORT, help=f"the port to listen on (default: {PORT})")
-    add("--tls-cert", metavar="FILE", help="the PEM certificate chain")
-    add("--tls-key", metavar="FILE", help="the PEM private key, unless it is in the certificate file")
+    add("--tls-cert", metavar="FILE", help="read the TLS certificate chain from this PEM file")
+    add("--tls-key", metavar="FILE", help="read the TLS private key from this PEM file (default: the certificate file)")
     add("--behind-proxy", action="store_true", help="trust X-Forwarded-For, and send cookies only over HTTPS")
     add("--allow-changes", action="store_true", help="let tokens with write access change the cluster")
-    add("--health-port", type=port, metavar="PORT", help="also serve the health and role checks here, without TLS")
-    add("--health-host", metavar="HOST", help="the address of --health-port (default: that of --host)")
+    add(
+        "--health-port",
+        type=port,
+        metavar="PORT",
+        help="also serve the health and role checks on this port, without TLS",
+    )
+    add("--health-host", metavar="HOST", help="the address on which --health-port listens (default: that of --host)")
     add(
         "--max-age",
         type=_build_range_check(float, 1, 300),
@@ -52,17 +61,34 @@ def build_token_parsers() -> list[argparse.ArgumentParser]:
         each.add_argument("name", metavar="NAME", help="the person or program that uses the token, as shown in logs")
     add = create.add_argument
     add("--user", type=_check_not_empty, help="limit the token to the ACLs of this user; needs enable-acl=true")
-    add("--plan", action="store_true", help="also allow planning configuration changes")
-    add("--write", action="store_true", help="also allow changes; without --user, this amounts to root on all nodes")
-    add("--expires", type=_build_range_check(int, 1, 36500), default=0, metavar="DAYS", help="expire after this time")
+    add("--plan", action="store_true", help="also let the token preview configuration changes")
+    add(
+        "--write",
+        action="store_true",
+        help="also let the token change the cluster; without --user, this amounts to root on all nodes",
+    )
+    add(
+        "--expires",
+        type=_build_range_check(int, 1, 36500),
+        default=0,
+        metavar="DAYS",
+        help="make the token expire after this many days",
+    )
     for each in (create, listing, revoke):
         _add_common_options(each)
     return [parser, create, listing, revoke]
 
 
 def _add_common_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("-N", "--node", default="", help="the embedded node to connect to")
-    parser.add_argument("--tokens", type=Path, metavar="FILE", help=f"the token file (default: {SYSTEM_TOKEN_FILE})")
+    parser.add_argument(
+        "-N", "--node", default="", help="connect to this node of an embedded (single-host test) cluster"
+    )
+    parser.add_argument(
+        "--tokens",
+        type=Path,
+        metavar="FILE",
+        help=f"the file that stores the access tokens (default: {SYSTEM_TOKEN_FILE})",
+    )
 
 
 def _check_not_empty(text: str) -> str:

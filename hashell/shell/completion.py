@@ -25,8 +25,8 @@ from hashell.shell.programs import PROGRAMS
 _COMMON = (
     ("help", "show help for a command"),
     ("ls", "list the commands of this level"),
-    ("cd", "go to a level"),
-    ("up", "one level up"),
+    ("cd", "go to another command level"),
+    ("up", "go up one command level"),
     ("quit", "leave the shell"),
 )
 

@@ -31,7 +31,7 @@ class Preference:
             if len(names) not in (5, 6) or any(name not in COLOURS for name in names):
                 raise failed(
                     f"'{value}' is not a colour scheme",
-                    f"five of {', '.join(COLOURS)}, joined by commas",
+                    f"expected five of {', '.join(COLOURS)}, joined by commas",
                     reason="invalid-value",
                 )
             return ",".join(names[:5])
@@ -58,7 +58,7 @@ PREFERENCES: dict[str, Preference] = {
         Preference(
             "core.skill_level",
             "expert",
-            "which levels are available: operator, administrator or expert",
+            "your skill level, which limits the available commands: operator, administrator or expert",
             ("operator", "administrator", "expert"),
         ),
         Preference("core.add_quotes", "yes", "keep command-line arguments that contain spaces as one word", _BOOLEAN),
@@ -68,22 +68,31 @@ PREFERENCES: dict[str, Preference] = {
             "whether starting or stopping a group overrides conflicting settings of its members",
             ("ask", "always", "never"),
         ),
-        Preference("core.sort_elements", "yes", "whether show sorts objects by id", _BOOLEAN),
-        Preference("core.check_frequency", "always", "when to run semantic checks", ("always", "on-verify", "never")),
+        Preference("core.sort_elements", "yes", "whether `configure show` sorts objects by id", _BOOLEAN),
+        Preference(
+            "core.check_frequency",
+            "always",
+            "when to run semantic checks of the configuration",
+            ("always", "on-verify", "never"),
+        ),
         Preference(
             "core.check_mode",
             "strict",
-            "strict, or relaxed to treat semantic errors as warnings",
+            "whether semantic errors block a commit (strict) or are only warnings (relaxed)",
             ("strict", "relaxed"),
         ),
         Preference("core.wait", "no", "wait after each change until the cluster has settled", _BOOLEAN),
         Preference("core.debug", "no", "print debugging details", _BOOLEAN),
         Preference("core.force", "no", "answer yes to all prompts", _BOOLEAN),
-        Preference("core.obscure_pattern", "passw*", "names whose values are redacted: globs separated by spaces or |"),
+        Preference(
+            "core.obscure_pattern",
+            "passw*",
+            "parameter names whose values are redacted: globs separated by spaces or |",
+        ),
         Preference(
             "color.style",
             "color",
-            "plain, color (on terminals) or color-always; uppercase is plain",
+            "the output style: plain, color (on terminals) or color-always; uppercase is treated as plain",
             ("plain", "color", "color-always", "uppercase"),
         ),
         Preference(

@@ -66,7 +66,7 @@ def read_options(words: Arguments, now: float) -> ReportOptions:
     try:
         redact_named_values("", found.patterns)
     except PatternError as error:
-        raise _usage_error(f"-p: {error}") from None
+        raise _usage_error(f"invalid pattern for -p: {error}") from None
     if found.start >= found.end:
         raise failed(
             "the report would end before it begins", "-f is the earlier time, -t the later one", reason="invalid-period"

@@ -54,20 +54,27 @@ def build_parser() -> argparse.ArgumentParser:
         formatter_class=_Formatter,
     )
     parser.add_argument("-Q", "--quiet", action="store_true", help="show only the output that other options request")
-    parser.add_argument("-V", "--verbose", action="count", default=0, help="show configuration problems")
+    parser.add_argument(
+        "-V", "--verbose", action="count", default=0, help="also show errors and warnings about the configuration"
+    )
     _operation_options(parser.add_argument_group("operations").add_argument)
     add_analysis_options(parser.add_argument_group("questions").add_argument)
     _event_options(parser.add_argument_group("synthetic events").add_argument)
     files = parser.add_argument_group("files to write")
-    files.add_argument("-I", "--save-input", metavar="FILE", help="save the input CIB")
-    files.add_argument("-O", "--save-output", metavar="FILE", help="save the CIB after the simulation")
+    files.add_argument("-I", "--save-input", metavar="FILE", help="save the simulation's input CIB to FILE")
+    files.add_argument(
+        "-O", "--save-output", metavar="FILE", help="save the CIB that results from the simulation to FILE"
+    )
     files.add_argument("-G", "--save-graph", metavar="FILE", help="save the transition graph as XML")
     files.add_argument("-D", "--save-dotfile", metavar="FILE", help="save the transition graph in Graphviz format")
     files.add_argument("-a", "--all-actions", action="store_true", help="include all possible actions in the dot file")
     source = parser.add_argument_group("input").add_mutually_exclusive_group()
     source.add_argument("-L", "--live-check", action="store_true", help="use the CIB of the running cluster")
     source.add_argument(
-        "-x", "--xml-file", metavar="FILE", help="use a CIB file, or a .crm file with all resources assumed started"
+        "-x",
+        "--xml-file",
+        metavar="FILE",
+        help="read the CIB from FILE; for a .crm file, assume that all resources are started",
     )
     source.add_argument("-p", "--xml-pipe", action="store_true", help="read a CIB from standard input")
     return parser
@@ -87,7 +94,7 @@ def _operation_options(add: Callable[..., object]) -> None:
     add("-X", "--in-place", action="store_true", help="like --simulate, and write the result to the input file")
     add("-A", "--show-attrs", action="store_true", help="show node attributes")
     add("-c", "--show-failcounts", action="store_true", help="show fail counts")
-    add("-s", "--show-scores", action="store_true", help="show assignment scores")
+    add("-s", "--show-scores", action="store_true", help="show the placement score of each resource on each node")
     add("-U", "--show-utilization", action="store_true", help="show node capacity and utilization")
     add("-j", "--pending", action="store_true", help=argparse.SUPPRESS)
 
@@ -96,18 +103,23 @@ def _event_options(add: Callable[..., object]) -> None:
     def several(short: str, long: str, metavar: str, text: str) -> None:
         add(short, long, metavar=metavar, action="append", default=[], help=text)
 
-    several("-u", "--node-up", "NODE", "bring a node online")
-    several("-d", "--node-down", "NODE", "shut a node down gracefully")
-    several("-f", "--node-fail", "NODE", "fail a node, so that it needs fencing")
-    several("-i", "--op-inject", "RSC_OP_INTERVAL@NODE=RC", "add an operation result to the history")
+    several("-u", "--node-up", "NODE", "simulate NODE coming online")
+    several("-d", "--node-down", "NODE", "simulate a graceful shutdown of NODE")
+    several("-f", "--node-fail", "NODE", "simulate a failure of NODE, so that it needs fencing")
+    several(
+        "-i",
+        "--op-inject",
+        "RSC_OP_INTERVAL@NODE=RC",
+        "add an operation result to the resource history before the simulation",
+    )
     several("-F", "--op-fail", "RSC_OP_INTERVAL@NODE=RC", "make an operation fail during the simulation")
-    add("-t", "--set-datetime", metavar="DATE", help="simulate at a date (ISO 8601)")
-    add("-q", "--quorum", metavar="BOOL", help="whether there is quorum")
-    add("-w", "--watchdog", metavar="BOOL", help="whether there is a watchdog")
-    several("-g", "--ticket-grant", "TICKET", "grant a ticket")
-    several("-r", "--ticket-revoke", "TICKET", "revoke a ticket")
-    several("-b", "--ticket-standby", "TICKET", "make a ticket standby")
-    several("-e", "--ticket-activate", "TICKET", "activate a ticket")
+    add("-t", "--set-datetime", metavar="DATE", help="run the simulation as if it were this date and time (ISO 8601)")
+    add("-q", "--quorum", metavar="BOOL", help="whether the simulated cluster has quorum")
+    add("-w", "--watchdog", metavar="BOOL", help="whether the simulated cluster has a watchdog")
+    several("-g", "--ticket-grant", "TICKET", "simulate granting TICKET")
+    several("-r", "--ticket-revoke", "TICKET", "simulate revoking TICKET")
+    several("-b", "--ticket-standby", "TICKET", "simulate putting TICKET in standby")
+    several("-e", "--ticket-activate", "TICKET", "simulate taking TICKET out of standby")
 
 
 def main(argv: list[str], source: Source | None = None) -> int:

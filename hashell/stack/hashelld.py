@@ -88,32 +88,39 @@ def build_parser() -> argparse.ArgumentParser:
         description="Run one cluster node: membership and the resource manager.",
         epilog="SIGTERM stops the node gracefully, moving its resources away; SIGQUIT stops it immediately.",
     )
-    parser.add_argument("-f", "--foreground", action="store_true", help="stay in the foreground")
-    parser.add_argument("--settings", type=Path, metavar="FILE", help="settings of an embedded node (JSON)")
-    parser.add_argument("--corosync-conf", type=Path, metavar="FILE", help="path of corosync.conf")
+    parser.add_argument(
+        "-f", "--foreground", action="store_true", help="run in the foreground instead of as a background daemon"
+    )
+    parser.add_argument(
+        "--settings", type=Path, metavar="FILE", help="read the settings of an embedded test node from this JSON file"
+    )
+    parser.add_argument(
+        "--corosync-conf", type=Path, metavar="FILE", help="read the Corosync configuration from this file"
+    )
     parts = parser.add_mutually_exclusive_group()
     parts.add_argument(
         "--ring",
         choices=("bundled", "corosync"),
-        help="use hashell's membership daemon or this host's Corosync (default: corosync if it is running, else "
-        "bundled)",
+        help="the membership layer to use: hashell's own (bundled) or this host's Corosync "
+        "(default: corosync if it is running, else bundled)",
     )
     parts.add_argument(
         "--only-ring",
         action="store_true",
-        help="run the bundled membership alone, in place of Corosync, under another resource manager",
+        help="run only hashell's membership daemon, as a replacement for Corosync under Pacemaker",
     )
     parts.add_argument(
         "--release",
         action="store_true",
-        help="remove the lease filter that blocks the cluster's virtual IPs and exit; use when retiring hashell on "
-        "this host",
+        help="remove the packet filter that blocks virtual IPs when the fencing lease expires, and exit; "
+        "use when retiring hashell on this host",
     )
     parts.add_argument(
         "--forget",
         type=ipaddress.ip_interface,
         metavar="ADDRESS",
-        help="remove ADDRESS from the lease filter and exit; use for an IP the cluster no longer manages",
+        help="stop blocking ADDRESS when the fencing lease expires, and exit; "
+        "use for a virtual IP that the cluster no longer manages",
     )
     parts.add_argument(
         "--remote",

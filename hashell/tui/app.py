@@ -162,7 +162,7 @@ class Monitor(NavigationActions):
         self._restyle(self.current_theme)
         if self.theme != self._wanted_theme:
             known = ", ".join(one.name for one in THEMES)
-            self.notify(f"unknown theme {self._wanted_theme}: t cycles through {known}", markup=False)
+            self.notify(f"unknown theme {self._wanted_theme}: press t to cycle through {known}", markup=False)
         for view, feed in zip(self.views, self.feeds):
             self.run_worker(feed.run(), group="feed")
             if isinstance(view.watched.source, LiveSource) and not self.read_only:

@@ -44,17 +44,17 @@ TABS = (
 
 COMMANDS: tuple[Command, ...] = (
     *(
-        Command(str(number), f"tab('{name}')", title, f"go to {name}", "View")
+        Command(str(number), f"tab('{name}')", title, f"go to the {name} tab", "View")
         for number, (name, title) in enumerate(TABS, start=1)
     ),
     Command("enter", "story", "Why", "show details for the selected row", "View", "Enter", footer=1),
-    Command("space", "fold", "Fold", "fold or unfold a group, clone or bundle", "View", "Space"),
-    Command("minus", "fold_all(True)", "Fold all", "fold everything", "View", "-"),
-    Command("plus", "fold_all(False)", "Unfold all", "unfold everything", "View", "+"),
-    Command("p", "next_problem", "Next problem", "jump to the next problem on the board", "View"),
+    Command("space", "fold", "Fold", "collapse or expand a group, clone or bundle", "View", "Space"),
+    Command("minus", "fold_all(True)", "Fold all", "collapse all groups, clones and bundles", "View", "-"),
+    Command("plus", "fold_all(False)", "Unfold all", "expand all groups, clones and bundles", "View", "+"),
+    Command("p", "next_problem", "Next problem", "jump to the next row that has a problem", "View"),
     Command("exclamation_mark", "only_problems", "Only problems", "show only rows with problems", "View", "!"),
     Command("slash", "search", "Search", "filter rows by text", "View", "/", footer=3),
-    Command("escape", "clear_search", "All rows", "clear the filter", "View", "Esc"),
+    Command("escape", "clear_search", "All rows", "clear the filter and show all rows", "View", "Esc"),
     Command(
         "colon",
         "find",
@@ -66,33 +66,35 @@ COMMANDS: tuple[Command, ...] = (
         everywhere=True,
     ),
     Command("o", "next_cluster", "Next cluster", "go to the next cluster, when there are several", "View"),
-    Command("C", "clusters", "Clusters", "list all clusters", "View", everywhere=True),
+    Command("C", "clusters", "Clusters", "list all monitored clusters", "View", everywhere=True),
     Command(
         "H",
         "history",
         "History",
-        "timeline of changes, transitions, fencing and the logs of all nodes",
+        "show a timeline of changes, transitions, fencing and all nodes' logs",
         "Time",
         footer=3,
         everywhere=True,
     ),
-    Command("w", "what_if", "What if", "what happens if this node is lost or this resource fails", "Time", footer=2),
+    Command("w", "what_if", "What if", "simulate a failure of the selected node or resource", "Time", footer=2),
     Command(
         "left_square_bracket", "step(-1)", "Earlier", "step back to the previous saved scheduler input", "Time", "["
     ),
-    Command("right_square_bracket", "step(1)", "Later", "step forward to the next saved input", "Time", "]"),
-    Command("l", "live", "Now", "return to the live state", "Time"),
+    Command("right_square_bracket", "step(1)", "Later", "step forward to the next saved scheduler input", "Time", "]"),
+    Command("l", "live", "Now", "return to the live state of the cluster", "Time"),
     Command("0", "configuration", "Configure", "open the configuration editor", "Edit", footer=1),
-    Command("e", "edit", "Edit", "edit the selected object", "Edit", footer=2),
+    Command("e", "edit", "Edit", "edit the selected object's configuration", "Edit", footer=2),
     Command("a", "add", "Add", "add an object to the configuration", "Edit", footer=2),
-    Command("ctrl+s", "review", "Review", "review and commit the draft", "Edit", "^S"),
+    Command("ctrl+s", "review", "Review", "review and commit the pending changes", "Edit", "^S"),
     Command("F", "fencing", "Fencing devices", "show each node's fence devices and their state", "Edit"),
     Command("m", "move", "Move", "move the resource to another node", "Change", changes=True, footer=3),
     Command("b", "ban", "Ban", "ban the resource from a node", "Change", changes=True),
     Command("u", "clear", "Clear", "remove the constraints that moves and bans left behind", "Change", changes=True),
     Command("S", "start", "Start", "start the resource, or grant the ticket", "Change", changes=True, footer=5),
     Command("T", "stop", "Stop", "stop the resource, or revoke the ticket", "Change", changes=True, footer=5),
-    Command("P", "promote", "Promote", "promote the resource; move its primary to this node", "Change", changes=True),
+    Command(
+        "P", "promote", "Promote", "promote the resource, or move its primary to this node", "Change", changes=True
+    ),
     Command("D", "demote", "Demote", "demote the resource", "Change", changes=True),
     Command("s", "standby", "Standby", "toggle standby for the node or ticket", "Change", changes=True, footer=4),
     Command(
@@ -105,11 +107,13 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command("c", "cleanup", "Clean up", "clear the failures of the resource", "Change", changes=True, footer=4),
     Command("r", "refresh", "Refresh", "clear the resource's history and probe it again", "Change", changes=True),
-    Command("f", "fence", "Fence", "fence the node: switch it off by force (type its name)", "Change", changes=True),
-    Command("z", "undo", "Undo", "undo the last change, if possible", "Change", changes=True, footer=5),
-    Command("t", "next_theme", "Theme", "next theme; `safe` suits colour blindness, `mono` has no colours", "Monitor"),
+    Command("f", "fence", "Fence", "fence the selected node; type its name to confirm", "Change", changes=True),
+    Command("z", "undo", "Undo", "undo the last configuration change, if possible", "Change", changes=True, footer=5),
+    Command(
+        "t", "next_theme", "Theme", "switch theme; `safe` suits colour blindness, `mono` has no colours", "Monitor"
+    ),
     Command("L", "log", "Log", "list this session's changes as shell commands", "Monitor", everywhere=True),
-    Command("question_mark", "help", "Help", "this page", "Monitor", "?", footer=1),
+    Command("question_mark", "help", "Help", "show the monitor's keyboard shortcuts", "Monitor", "?", footer=1),
     Command("q", "quit", "Quit", "quit the monitor", "Monitor", footer=1),
 )
 

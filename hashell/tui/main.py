@@ -39,49 +39,81 @@ def build_parser() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     source = parser.add_argument_group("data source")
-    source.add_argument("-N", "--node", default="", help="the embedded node to connect to")
-    source.add_argument("-x", "--file", metavar="FILE", default="", help="a CIB file")
-    source.add_argument("-p", "--inputs", metavar="FOLDER", default="", help="a directory of saved scheduler inputs")
+    source.add_argument(
+        "-N", "--node", default="", help="connect to this node of an embedded (single-host test) cluster"
+    )
+    source.add_argument(
+        "-x", "--file", metavar="FILE", default="", help="show the CIB in FILE instead of a live cluster"
+    )
+    source.add_argument(
+        "-p",
+        "--inputs",
+        metavar="FOLDER",
+        default="",
+        help="browse the saved scheduler inputs (pe-input files) in this directory",
+    )
     source.add_argument(
         "-C",
         "--cluster",
         metavar="WHAT",
         action="append",
         default=[],
-        help="ssh:HOST, a node name, a CIB file or a directory of scheduler inputs; repeat to show several clusters",
+        help="the cluster to monitor: ssh:HOST, a node name, a CIB file or a directory of scheduler inputs; "
+        "repeat to show several clusters",
     )
     source.add_argument(
         "--new",
         metavar="FILE",
         nargs="?",
         const="cluster.crm",
-        help="create or edit a configuration without a cluster, saved as text in FILE (cluster.crm)",
+        help="create or edit a configuration without a cluster, saved as text in FILE (default: cluster.crm)",
     )
     look = parser.add_argument_group("display")
-    look.add_argument("--theme", default="", help="night, day (light), safe (for colour blindness) or mono")
+    look.add_argument(
+        "--theme", default="", help="the colour theme: night, day (light), safe (for colour blindness) or mono"
+    )
     look.add_argument(
         "--plain",
         action="store_true",
         help="screen reader mode: line-by-line output, and typed commands instead of keys",
     )
-    look.add_argument("--read-only", action="store_true", help="disable all changes")
+    look.add_argument(
+        "--read-only", action="store_true", help="do not allow any change to the cluster from the monitor"
+    )
     web = parser.add_argument_group("in the browser")
     web.add_argument("--web", action="store_true", help="serve the monitor to a browser")
-    web.add_argument("--host", default="127.0.0.1", help="the address to listen on (127.0.0.1)")
-    web.add_argument("--port", type=int, default=8089, help="the port to listen on (8089)")
-    web.add_argument("--actions", action="store_true", help="allow start, stop, move, standby, fence and the like")
+    web.add_argument("--host", default="127.0.0.1", help="with --web: the address to listen on (default: 127.0.0.1)")
+    web.add_argument("--port", type=int, default=8089, help="with --web: the port to listen on (default: 8089)")
+    web.add_argument(
+        "--actions",
+        action="store_true",
+        help="let browser users run actions such as start, stop, move, standby and fence",
+    )
     web.add_argument(
         "--allow-shell",
         action="store_true",
-        help="allow actions, configuration editing, files and all commands: the token then gives root on all nodes",
+        help="let browser users also edit the configuration, access files and run any command; "
+        "the access token then gives root on all nodes",
     )
-    web.add_argument("--public-url", metavar="URL", type=_public_url, help="the address of the page behind a proxy")
+    web.add_argument(
+        "--public-url",
+        metavar="URL",
+        type=_public_url,
+        help="the URL at which browsers reach the monitor through a reverse proxy",
+    )
     once = parser.add_argument_group("print once")
-    once.add_argument("-1", "--once", action="store_true", help="print the status and exit")
+    once.add_argument("-1", "--once", action="store_true", help="print the cluster status once and exit")
     once.add_argument(
-        "--stream", action="store_true", help="stream every change to a remote monitor (used by ssh:HOST)"
+        "--stream",
+        action="store_true",
+        help="write every cluster change to standard output; used internally by --cluster ssh:HOST",
     )
-    once.add_argument("--output-as", choices=("text", "json", "xml", "html"), default="text", help="output format")
+    once.add_argument(
+        "--output-as",
+        choices=("text", "json", "xml", "html"),
+        default="text",
+        help="the format in which --once prints the status (default: text)",
+    )
     add_options(once.add_argument)
     parser.set_defaults(in_browser="TEXTUAL_DRIVER" in os.environ)
     return parser

@@ -173,7 +173,7 @@ def test_events_are_few_and_told_in_words(hashell: Hashell, stored: str) -> None
             log.write(f"2026-03-01 10:00:{second},000 node1 crmd[7] NOTICE: result of p{second}_start_0 on node1: "
                       "rc=0 status=0\n")  # fmt: skip
     few, every = look(hashell, stored, "events")[1], look(hashell, stored, "events all node1")[1]
-    assert few.count("started on") == 10 and "p29 started" in few and "13 more before that" in few
+    assert few.count("started on") == 10 and "p29 started" in few and "not shown: 13;" in few
     assert every.count("started on") == 21
 
 

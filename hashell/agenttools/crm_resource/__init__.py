@@ -26,25 +26,38 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-l", "--list-raw", text="list the ids of all primitives")
     options.command("-O", "--list-operations", text="list the operations of active resources")
     options.command("-o", "--list-all-operations", text="list all recorded operations")
-    options.command("-q", "--query-xml", "-w", "--query-xml-raw", text="show the state and the XML as configured")
+    options.command(
+        "-q", "--query-xml", "-w", "--query-xml-raw", text="show the resource's state and its XML configuration"
+    )
     options.command("-W", "--locate", text="show where the resource is active")
-    options.command("-g", "--get-parameter", operand="NAME", text="show a parameter")
-    options.command("-p", "--set-parameter", operand="NAME", text="set a parameter to --parameter-value")
-    options.command("-d", "--delete-parameter", operand="NAME", text="remove a parameter")
+    options.command("-g", "--get-parameter", operand="NAME", text="show the value of the resource parameter NAME")
+    options.command(
+        "-p", "--set-parameter", operand="NAME", text="set the resource parameter NAME to --parameter-value"
+    )
+    options.command("-d", "--delete-parameter", operand="NAME", text="remove the resource parameter NAME")
     options.command("-M", "--move", text="add a constraint that moves the resource")
     options.command("-B", "--ban", text="add a constraint that keeps the resource off a node")
     options.command("-U", "--clear", text="remove the constraints of --move and --ban")
-    options.command("-C", "--cleanup", text="clear failures")
-    options.command("-R", "--refresh", text="delete the history and probe again")
+    options.command("-C", "--cleanup", text="clear the failed operations and fail counts of resources")
+    options.command("-R", "--refresh", text="delete the operation history of resources and probe them again")
     options.command("-F", "--fail", text="report the resource as failed")
     options.command("--restart", text="stop and start the resource")
     options.command("--wait", text="wait until the cluster is idle")
-    options.value("-r", "--resource", text="id of the resource", default="")
-    options.value("-N", "--node", "-H", "--host-uname", text="name of the node")
+    options.value("-r", "--resource", text="id of the resource to act on", default="")
+    options.value("-N", "--node", "-H", "--host-uname", text="name of the node that the command applies to")
     options.value("-v", "--parameter-value", text="the value for --set-parameter")
     for short, long, tag in (("-m", "--meta", "meta_attributes"), ("-z", "--utilization", "utilization")):
-        options.add_argument(short, long, action="store_const", dest="tag", const=tag, help=f"use the {tag} sets")
-    options.value("-u", "--lifetime", text="ISO 8601 duration of --move or --ban", default="")
+        options.add_argument(
+            short,
+            long,
+            action="store_const",
+            dest="tag",
+            const=tag,
+            help=f"get, set or delete a value in the resource's {tag} instead of its parameters",
+        )
+    options.value(
+        "-u", "--lifetime", text="how long the constraint of --move or --ban lasts, as an ISO 8601 duration", default=""
+    )
     options.switch("--promoted", "--master", text="limit --move or --ban to the promoted role")
     options.value("-n", "--operation", text="limit --cleanup to this operation", default="")
     options.value("-I", "--interval", text="limit --cleanup to this interval of --operation", default="")

@@ -72,7 +72,10 @@ def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
     resource, name, report = cib.resource(base_name(given.resource)), given.operand, []
     is_meta = nvpairs.find_pair(cib.top_of(resource), "meta_attributes", name) is not None
     if is_meta and given.tag == "instance_attributes" and given.command == "set-parameter" and not given.force:
-        raise ToolError(f"{name} is set as a meta attribute; add --meta, or --force", ExitCode.MULTIPLE)
+        raise ToolError(
+            f"{name} is set as a meta attribute; add --meta to change it, or --force to set a parameter",
+            ExitCode.MULTIPLE,
+        )
     for owner in _meta_owners(resource, name) if given.tag == "meta_attributes" and not given.force else [resource]:
         owner_id = owner.get("id", "")
         if _count_pairs(owner, given.tag, name) > 1:

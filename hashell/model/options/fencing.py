@@ -9,9 +9,14 @@ _ACTIONS = ("reboot", "off", "on", "list", "monitor", "status")
 
 def _of_action(action: str) -> tuple[Option, ...]:
     return (
-        Option(f"pcmk_{action}_action", "string", action, f"agent action to run instead of '{action}'"),
-        Option(f"pcmk_{action}_timeout", "timeout", "60s", f"how long '{action}' may take"),
-        Option(f"pcmk_{action}_retries", "integer", "2", f"maximum attempts of '{action}' within its timeout"),
+        Option(f"pcmk_{action}_action", "string", action, f"fence agent action to run instead of '{action}'"),
+        Option(f"pcmk_{action}_timeout", "timeout", "60s", f"timeout for the fence device's '{action}' action"),
+        Option(
+            f"pcmk_{action}_retries",
+            "integer",
+            "2",
+            f"maximum attempts of the fence device's '{action}' action within its timeout",
+        ),
     )
 
 
@@ -34,6 +39,6 @@ FENCE_OPTIONS: tuple[Option, ...] = (
         "node1:0s;node2:10s",
     ),
     Option("pcmk_delay_max", "timeout", "0s", "upper limit for a random delay before fencing"),
-    Option("pcmk_action_limit", "integer", "1", "maximum parallel actions on the device; -1 is unlimited"),
+    Option("pcmk_action_limit", "integer", "1", "maximum parallel actions on the fence device; -1 is unlimited"),
     *(option for action in _ACTIONS for option in _of_action(action)),
 )

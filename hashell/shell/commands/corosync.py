@@ -181,7 +181,11 @@ def get(session: Session, words: list[str]) -> None:
 
     found = query_membership(session, read_map(_settings(session), prefix=words[0]))
     if not found:
-        raise failed(f"no key begins with {words[0]}", "try: corosync get nodelist.", reason="no-such-key")
+        raise failed(
+            f"no key begins with {words[0]} in Corosync's runtime map (cmap)",
+            "try: corosync get nodelist.",
+            reason="no-such-key",
+        )
     session.out("\n".join(f"{key} = {value}" for key, value in found.items()))
 
 

@@ -146,7 +146,7 @@ def refresh(session: Session, words: list[str]) -> None:
     found = session_records(session)
     if isinstance(found, LiveRecords):
         refresh_records(session, found, force=True)
-    session.note(f"{len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
+    session.note(f"the history has {len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
 
 
 def info(session: Session, words: list[str]) -> None:
@@ -242,7 +242,10 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
         or f"nothing happened {describe_period(found)}"
     )
     if not how and len(happened) > _LAST:
-        session.note(f"{len(happened) - _LAST} more before that: `history events all`; the logs: `history events log`")
+        session.note(
+            f"earlier events not shown: {len(happened) - _LAST}; "
+            "see `history events all`, or `history events log` for the log lines"
+        )
     return shown
 
 

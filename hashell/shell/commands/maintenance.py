@@ -50,7 +50,9 @@ def action(session: Session, words: list[str]) -> ExitCode:
         return _run_on_active_nodes(session, name, what)
     element = session.workspace.config.get(name)
     if element.tag != "primitive":
-        raise failed(f"{name} is not a primitive", "actions are run for primitives", reason="not-a-primitive")
+        raise failed(
+            f"{name} is not a primitive", "agent actions can be run only for primitives", reason="not-a-primitive"
+        )
     if not session.options.force and what not in ("monitor", "validate-all") and not _in_maintenance(session, element):
         raise failed(
             "not in maintenance mode", f"maintenance on {name}; or force it with -F", reason="maintenance-required"

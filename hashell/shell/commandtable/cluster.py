@@ -80,7 +80,7 @@ def _setup_commands() -> tuple[Command, ...]:
 def _operation_commands() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
-        Command("run", "cluster.run_copy_diff:run", "run a command on all nodes", (Argument("COMMAND"), nodes),
+        Command("run", "cluster.run_copy_diff:run", "run a shell command on all nodes", (Argument("COMMAND"), nodes),
                 "run COMMAND [NODE…]\n\nUses SSH. In an embedded cluster, the command runs locally with the node's "
                 "name in HASHELL_TALK_TO.",
                 example="run \"uptime\"", needs="cluster", crmsh="same", changes_hosts=True),
@@ -92,12 +92,13 @@ def _operation_commands() -> tuple[Command, ...]:
                 "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same",
                 options=(options.CHECKSUM,)),
         Command("install-tools", "cluster.tool_installation:install_tools",
-                "install cibadmin and the other tools in /usr/sbin", (),
+                "install hashell's cibadmin, crm_mon and similar tools in /usr/sbin", (),
                 "install-tools [--remove]\n\nInstalls hashell's replacements for the Pacemaker and Corosync tools on "
                 "this host, for callers such\nas DRBD's fence-peer handler and fence_scsi. Existing programs are never "
                 "overwritten. If hashell\nwas installed from packages, install hashell-tools instead.",
                 example="install-tools", needs="machine", crmsh="new",
-                options=(Option("--remove", "remove the tools instead"),), strict=True, changes_hosts=True),
+                options=(Option("--remove", "uninstall hashell's replacements for the Pacemaker and Corosync tools"),),
+                strict=True, changes_hosts=True),
         Command("health", "cluster.health:health", "check whether a failover would work now", (
             Argument("TOPIC", optional=True, repeat=True),),
                 "health [--local] [--no-devices]\n\nChecks the configuration and status, simulates the loss of each "
@@ -105,11 +106,13 @@ def _operation_commands() -> tuple[Command, ...]:
                 "a check finds a problem or\ncannot be made; most checks of hosts need root.",
                 tells=True, forms=True, example="health", needs="cluster",
                 crmsh="better: checks every node's readiness for a failover, and names the remedy",
-                options=(Option("--local", "do not inspect the other hosts"),
+                options=(Option("--local", "skip the health checks that connect to the other hosts"),
                          Option("--no-devices", "do not query the fence devices"),
-                         Option("--query-device", "query DEVICE about NODE for another node's check", hidden=True),
-                         Option("--fix", "accepted for crmsh; no effect", hidden=True))),
-        Command("unblock", "cluster.quorum:unblock", "start resources without the nodes that wait_for_all awaits", (),
+                         Option("--query-device", "check that fence device DEVICE can fence NODE (used internally)",
+                                hidden=True),
+                         Option("--fix", "accepted for compatibility with crmsh; has no effect", hidden=True))),
+        Command("unblock", "cluster.quorum:unblock",
+                "fence the nodes that wait_for_all waits for, so that resources start", (),
                 "unblock [-y] [--confirm-down]\n\nFor a two-node cluster of which only one node returns after an "
                 "outage. Asks first, fences the\nmissing node, ends the wait and starts the resources. No setting "
                 "is changed. The missing node\nmay hold newer data. See `help Quorum`.",
@@ -154,12 +157,12 @@ def cluster_level() -> Level:
                 example="restart node2",
                 needs="embedded", confirmed=True, crmsh="better: asks before causing an outage",
                 options=(options.ALL, options.EMBEDDED), strict=True, changes_hosts=True),
-        Command("kill", "cluster.lifecycle:kill", "simulate a power failure of an embedded node", (Argument("NODE",
-                "nodes"),),
+        Command("kill", "cluster.lifecycle:kill", "simulate a power failure of a node of the embedded test cluster",
+                (Argument("NODE", "nodes"),),
                 "kill NODE\n\nKills all of the node's processes at once. The other nodes then fence it.",
                 changes=True, grave="The node goes down as if its power failed.", example="kill node2",
                 needs="cluster", crmsh="new"),
-        Command("destroy", "cluster.lifecycle:destroy", "delete the embedded cluster", (),
+        Command("destroy", "cluster.lifecycle:destroy", "stop the embedded test cluster and delete its files", (),
                 "destroy [-y]\n\nAsks for confirmation, stops the embedded cluster, and deletes its files, "
                 "including the\nconfiguration.",
                 grave=
@@ -169,7 +172,7 @@ def cluster_level() -> Level:
         Command("status", "cluster.lifecycle:status", "show whether the cluster services are running", (_WORDS,),
                 "status",
                 tells=True, example="status", needs="embedded", crmsh="same"),
-        Command("wait_for_startup", "cluster.lifecycle:wait", "wait until the cluster has settled",
+        Command("wait_for_startup", "cluster.lifecycle:wait", "wait until the cluster has started and is idle",
                 (Argument("SECONDS", optional=True),), "wait_for_startup [SECONDS]", ("wait-for-startup", "wait"),
                 example="wait_for_startup 60", needs="embedded", crmsh="same"),
     ))  # fmt: skip

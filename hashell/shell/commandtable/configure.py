@@ -10,7 +10,7 @@ from hashell.shell.command_types import Argument, Command, LazyLevel, Level
 
 _SPEC = Argument("SPEC", "specs", optional=True, repeat=True)
 _PLAN = Option("--plan", "show what the cluster would do, and change nothing")
-_FORCE = Option("-f --force", "also delete running resources")
+_FORCE = Option("-f --force", "delete resources even if they are running")
 
 
 def _statement(
@@ -172,11 +172,11 @@ def _other_statements() -> tuple[Command, ...]:
         _statement("alert", "define an alert agent to notify of cluster events", "ID PATH [to RECIPIENT…]",
                    "alert ID PATH [attributes …] [meta …] [select …] [to RECIPIENT …]",
                    example="alert mail-us /usr/local/bin/mail-alert to admin@example.com", crmsh="same"),
-        _statement("xml", "define an object by its XML", "XML",
+        _statement("xml", "define a configuration object in raw XML", "XML",
                 "xml '<rsc_order id=\"o1\" …/>'\n\nQuote the XML at the prompt. In files no quotes are needed.",
                    example="xml '<rsc_order id=\"web-then-cache\" first=\"web\" then=\"cache\" "
                            "kind=\"Optional\"/>'", crmsh="same"),
-        _statement("monitor", "add a monitor operation", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
+        _statement("monitor", "add a monitor operation to a resource", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
                    "monitor RESOURCE[:role] interval[:timeout]", "monitor",
                    example="monitor cache 15s:20s", crmsh="same"),
         Command("ms", "configure.statements:define", "", (Argument("WORDS", optional=True, repeat=True),),
@@ -190,11 +190,12 @@ def _commands() -> tuple[Command, ...]:
                 "show [xml] [SPEC…]\n\nSPEC: an id or glob, type:KIND, tag:TAG, related:ID, changed, obscure:GLOB;\n"
                 "joined by `and` and `or`.\n\nExamples:\n    show type:primitive\n    show related:web\n"
                 "    show changed", tells=True, example="show related:web", crmsh="same"),
-        Command("edit", "configure.working_copy:edit", "edit objects in your editor", (_SPEC,),
+        Command("edit", "configure.working_copy:edit", "edit configuration objects in your editor", (_SPEC,),
                 "edit [xml] [SPEC…]\n\nOpens the objects in $EDITOR and applies your changes to the working copy. "
                 "Removing a statement\ndeletes its object.", example="edit web", needs="terminal",
                 crmsh="same"),
-        Command("verify", "configure.working_copy:verify", "check the working copy", (),
+        Command("verify", "configure.working_copy:verify",
+                "check the configuration, with uncommitted changes, for errors", (),
                 "verify\n\nChecks all objects as a commit would.", tells=True, example="verify",
                 crmsh="better: checks all objects, and gives the location of each error"),
         Command("diff", "configure.working_copy:diff", "show the uncommitted changes", (),
@@ -212,7 +213,7 @@ def _commands() -> tuple[Command, ...]:
                 "undo\n\nRepeat it to undo earlier changes, back to the configuration that was read from the "
                 "cluster.", example="delete cache\nundo",
                 crmsh="new"),
-        Command("rollback", "configure.rollback:rollback", "revert committed changes",
+        Command("rollback", "configure.rollback:rollback", "revert your last committed configuration changes",
                 (Argument("N|list", "changes", ("list",), optional=True),
                  Argument("OPTION", "", ("force",), optional=True, repeat=True)),
                 "rollback [N] [force] [--plan]\nrollback list\n\nReverts your last N changes (default 1), including "
@@ -259,15 +260,15 @@ def _commands() -> tuple[Command, ...]:
 
 def _changes() -> tuple[Command, ...]:
     return (
-        Command("delete", "configure.working_copy:delete", "delete objects",
-                (Argument("ID", "ids", repeat=True),),
+        Command("delete", "configure.working_copy:delete",
+                "delete resources, constraints or other configuration objects", (Argument("ID", "ids", repeat=True),),
                 "delete [--force] ID…\n\nAlso deletes constraints and tags that would be left dangling. The members "
                 "of a deleted group or\nclone are kept. Deleting a running primitive, clone or bundle requires "
                 "--force.", ("rm",), edits=True, example="delete cache",
                 crmsh=
                     "better: also refuses a group or template if that would delete a running resource; --force "
                     "overrides", options=(_FORCE,)),
-        Command("rename", "configure.working_copy:rename", "change the id of an object",
+        Command("rename", "configure.working_copy:rename", "change the id of a configuration object",
                 (Argument("OLD", "ids"), Argument("NEW")), "rename OLD NEW", ("ren",),
                 edits=True, example="rename cache store",
                 crmsh=
@@ -280,27 +281,28 @@ def _changes() -> tuple[Command, ...]:
                 "modgroup GROUP add RESOURCE [after|before MEMBER]\nmodgroup GROUP remove RESOURCE",
                 edits=True, example="modgroup site add cache after ip", crmsh="same"),
         Command("set", "configure.working_copy:set_value",
-            "set one attribute of an object or operation", (Argument("PATH"), Argument("VALUE")),
+            "set one attribute of a configuration object or operation", (Argument("PATH"), Argument("VALUE")),
                 "set ID.NAME VALUE\nset ID.OP.NAME VALUE\nset ID.OP.INTERVAL.NAME VALUE",
                 edits=True, example="set web.monitor.timeout 30s",
                 crmsh="same"),
-        Command("filter", "configure.working_copy:filter_", "pipe the configuration through a command",
+        Command("filter", "configure.working_copy:filter_", "edit the configuration by piping it through a command",
                 (Argument("COMMAND"), Argument("SPEC", "specs", optional=True, repeat=True)),
                 'filter "COMMAND" [SPEC…]',
                 example="filter \"sed s/timeout=20s/timeout=25s/\"",
                 crmsh="better: a command that fails or prints nothing changes nothing"),
-        Command("default-timeouts", "configure.working_copy:default_timeouts", "set the timeouts that agents advise",
+        Command("default-timeouts", "configure.working_copy:default_timeouts",
+                "set operation timeouts to the values that the agents advise",
                 (Argument("ID", "primitives", repeat=True),), "default-timeouts ID…", ("default_timeouts",),
                 edits=True, example="default-timeouts web", crmsh="same"),
-        Command("erase", "configure.working_copy:erase", "delete everything but the nodes",
+        Command("erase", "configure.working_copy:erase", "delete the whole configuration except the nodes",
                 (Argument("nodes", "", ("nodes",), optional=True),),
                 "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Deleting running resources requires --force.",
                 edits=True, example="erase --force\nproperty stonith-enabled=false",
                 crmsh="better: --force also deletes running resources; the global option -F does not",
                 options=(_FORCE,)),
-        Command("schema", "configure.working_copy:schema", "show or change the schema",
+        Command("schema", "configure.working_copy:schema", "show or change the schema version of the CIB",
                 (Argument("NAME", "schemas", optional=True),), "schema [NAME]", example="schema", crmsh="same"),
-        Command("upgrade", "configure.working_copy:upgrade", "upgrade to the newest schema",
+        Command("upgrade", "configure.working_copy:upgrade", "upgrade the CIB to the newest schema",
                 (Argument("force", "", ("force",), optional=True),), "upgrade force", example="upgrade force",
                 crmsh="same"),
         Command("get_property", "configure.working_copy:get_property", "show the value of cluster options",
@@ -308,7 +310,7 @@ def _changes() -> tuple[Command, ...]:
                 "get_property [-t] [NAME…]\n\nPrints the default if an option is not set. -t prints true or false. "
                 "Without NAME, lists the names\nof all options.", ("get-property", "show_property"),
                 tells=True, example="get_property no-quorum-policy", crmsh="same",
-                options=(Option("-t --true", "print true or false"),)),
+                options=(Option("-t --true", "print the property's value as a boolean: true or false"),)),
         Command("validate-all", "configure.working_copy:validate_all",
                 "validate a resource's parameters with its agent",
                 (Argument("RESOURCE", "primitives"),), "validate-all RESOURCE", ("validate_all",),

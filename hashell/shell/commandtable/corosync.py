@@ -11,20 +11,21 @@ _ADDRESSES = Argument("NODE=ADDRESS", "link_nodes", optional=True, repeat=True)
 
 def link_level() -> Level:
     return Level("link", "manage knet links", (
-        Command("show", "cluster.corosync_conf:link_show", "show the links with their addresses", (), "show",
-                example="show", needs="cluster", crmsh="same"),
-        Command("add", "cluster.corosync_conf:link_add", "add a link", (_ADDRESSES,),
+        Command("show", "cluster.corosync_conf:link_show", "show the knet links and each node's address on them", (),
+                "show", example="show", needs="cluster", crmsh="same"),
+        Command("add", "cluster.corosync_conf:link_add", "add a knet link to corosync.conf on all nodes", (_ADDRESSES,),
                 "add NODE=ADDRESS… [options NAME=VALUE…]\n\nGive an address for every node. Updates corosync.conf "
                 "on all nodes, and activates the link if the\ncluster is running.\nOptions: mcastport, "
                 "knet_link_priority, knet_ping_interval, knet_ping_timeout, knet_ping_precision,\nknet_pong_count, "
                 "knet_transport.",
                 example="add node1=198.51.100.11 node2=198.51.100.12", needs="machine",
                 crmsh="same", changes_hosts=True),
-        Command("update", "cluster.corosync_conf:link_update", "change addresses or options of a link",
+        Command("update", "cluster.corosync_conf:link_update", "change the addresses or options of a knet link",
                 (Argument("LINK"), _ADDRESSES), "update LINK [NODE=ADDRESS…] [options NAME=[VALUE]…]\n\nAn option "
                 "without a value is removed.", example="update 0 options mcastport=5405", needs="machine",
                 crmsh="same", changes_hosts=True),
-        Command("remove", "cluster.corosync_conf:link_remove", "remove a link", (Argument("LINK"),), "remove LINK",
+        Command("remove", "cluster.corosync_conf:link_remove", "remove a knet link from corosync.conf on all nodes",
+                (Argument("LINK"),), "remove LINK",
                 example="remove 1", needs="machine", crmsh="same", changes_hosts=True),
     ))  # fmt: skip
 
@@ -69,8 +70,8 @@ def corosync_level() -> Level:
                 "pull NODE", example="pull node2", needs="cluster", crmsh="same", changes_hosts=True),
         Command("diff", "cluster.corosync_conf:diff", "compare corosync.conf on all nodes", (_NODES,),
                 "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same", options=(CHECKSUM,)),
-        Command("log", "cluster.corosync_conf:log", "show the membership daemon's log", (), "log",
-                tells=True, example="log", needs="cluster",
+        Command("log", "cluster.corosync_conf:log", "show the log of Corosync or hashell's membership daemon", (),
+                "log", tells=True, example="log", needs="cluster",
                 crmsh="same"),
         Command("reload", "corosync:reload", "reload corosync.conf in the running cluster", (), "reload",
                 example="reload", needs="cluster", crmsh="same", changes_hosts=True),

@@ -14,11 +14,11 @@ _WORDS = ("scores", "utilization", "actions", "nograph", "v")
 
 def _transitions() -> tuple[Command, ...]:
     return (
-        Command("source", "history_logs:source", "show or select the source of history data",
+        Command("source", "history_logs:source", "show or select the history source: the live cluster or a report",
                 (Argument("live|FOLDER|REPORT", "files", ("live",), optional=True),),
                 "source [live|FOLDER|REPORT]\n\nA report is a file made by `hashell report`.",
                 example="source report", crmsh="same"),
-        Command("limit", "history_logs:limit", "restrict the history to a period",
+        Command("limit", "history_logs:limit", "restrict the history commands to a time period",
                 (Argument("FROM", optional=True), Argument("TO", optional=True)),
                 "limit [FROM [TO]]\n\nThe default period is the last twelve hours of a live cluster, or the whole "
                 "of a report. `limit`\nwithout arguments removes the limit.\n2H, 1d, 30M, 2w, 1m (a month) and 1Y "
@@ -27,13 +27,13 @@ def _transitions() -> tuple[Command, ...]:
                 "15:00\"",
                 ("timeframe",), example="source report\nlimit 2H", crmsh="same"),
         Command("refresh", "history_logs:refresh",
-            "fetch the history from all nodes again", (Argument("force", "", ("force",),
+            "fetch the logs and scheduler inputs from all nodes again", (Argument("force", "", ("force",),
                 optional=True),),
                 "refresh [force]\n\nAlso retries nodes that did not respond. Other commands refresh automatically "
                 "when the data is more\nthan ten seconds old.",
                 example="source report\nrefresh", crmsh="same"),
-        Command("info", "history_logs:info", "summarize the available history", (), "info",
-                tells=True, example="source report\ninfo",
+        Command("info", "history_logs:info", "show the source, period, nodes and transitions of the history", (),
+                "info", tells=True, example="source report\ninfo",
                 crmsh="same"),
         Command("latest", "history.transitions:latest", "show the latest transition that had actions", (), "latest",
                 tells=True, example="source report\nlatest", crmsh="same"),
@@ -77,7 +77,7 @@ def _transitions() -> tuple[Command, ...]:
             "restrict the history to certain nodes", (Argument("NODE", "nodes", repeat=True),),
                 "setnodes [node] NODE…\n\nA host that is not a known node is queried over SSH.",
                 example="source report\nsetnodes node1", crmsh="same"),
-        Command("detail", "history.sessions:detail", "set the level of detail for logs",
+        Command("detail", "history.sessions:detail", "choose whether log output includes routine messages",
                 (Argument("0|1", "", ("0", "1")),),
                 "detail 0|1\n\n1 shows every line, including Pacemaker's routine messages.",
                 example="source report\ndetail 1", crmsh="same"),
@@ -100,11 +100,12 @@ def _logs() -> tuple[Command, ...]:
                 "period.\nlog: show the underlying log lines.",
                 forms=True, tells=True, example="source report\nevents",
                 crmsh="better: summarizes the last ten events; `events log` shows the log lines"),
-        Command("resource", "history_logs:resource", "show the events of resources",
+        Command("resource", "history_logs:resource", "show the logged events of the named resources",
                 (Argument("RESOURCE", "resources", repeat=True),),
                 "resource RESOURCE…\n\nTakes names or regular expressions. A group or clone includes its members.",
                 tells=True, example="source report\nresource web", crmsh="same"),
-        Command("node", "history_logs:node", "show the events of nodes", (Argument("NODE", "nodes", repeat=True),),
+        Command("node", "history_logs:node", "show when the named nodes joined, were lost or were fenced",
+                (Argument("NODE", "nodes", repeat=True),),
                 "node NODE…\n\nTakes names or regular expressions. Shows when a node joined, was lost, went into "
                 "standby or was\nfenced.",
                 tells=True, example="source report\nnode node1", crmsh="same"),

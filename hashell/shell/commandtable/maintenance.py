@@ -11,8 +11,8 @@ def maintenance_level() -> Level:
     return Level("maintenance", "work on resources without the cluster interfering", (
         Command("on", "maintenance:on", "put the cluster or a resource in maintenance mode", (_RSC,), "on [RESOURCE]",
                 edits=True, example="on web", crmsh="same"),
-        Command("off", "maintenance:off", "end maintenance mode", (_RSC,), "off [RESOURCE]", changes=True,
-                edits=True, example="off web", crmsh="same"),
+        Command("off", "maintenance:off", "take the cluster or a resource out of maintenance mode", (_RSC,),
+                "off [RESOURCE]", changes=True, edits=True, example="off web", crmsh="same"),
         Command("action", "maintenance:action", "run a resource's agent action on this host",
                 (Argument("RESOURCE", "primitives"),
                  Argument("ACTION", "", ("start", "stop", "monitor", "promote", "demote", "reload", "validate-all")),

@@ -11,8 +11,8 @@ _ONE = Argument("NODE", "nodes")
 _VERB = Argument("set|delete|show", "", ("set", "delete", "show"))
 _NAME = Argument("NAME")
 _VALUE = Argument("VALUE", optional=True)
-_TRACES = Option("--all", "also delete its fence devices and constraints")
-_ALL = Option("--all", "all nodes")
+_TRACES = Option("--all", "also delete the fence devices and constraints that concern only this node")
+_ALL = Option("--all", "apply the command to all cluster nodes")
 _DELETE = """delete NODE [--all]
 
 --all also deletes the fence devices and constraints that concern only this node."""
@@ -31,7 +31,8 @@ def node_level() -> Level:
         Command("show", "node.control:show", "show nodes and their attributes", (_NODE,), "show [NODE]", ("list",
                 "status"),
                 tells=True, example="show node1", crmsh="same"),
-        Command("standby", "node.control:standby", "move all resources off nodes", (_NODES,),
+        Command("standby", "node.control:standby", "put nodes in standby, which moves all resources off them",
+                (_NODES,),
                 "standby [-y] [--all|NODE…] [reboot|forever]\n\nThe default is the local node. `online` ends "
                 "standby. Asks for confirmation if resources would stop\nbecause no other node can run them.",
                 changes=True, edits=True, example="standby node2", confirmed=True,
@@ -52,7 +53,8 @@ def node_level() -> Level:
                 changes=True,
                 grave="The node goes down as if its power failed.",
                 example="fence -y node2", needs="cluster", confirmed=True, crmsh="same"),
-        Command("clearstate", "node.control:clearstate", "confirm that a node is down", (_NODE,),
+        Command("clearstate", "node.control:clearstate", "declare that a lost node is powered off, without fencing it",
+                (_NODE,),
                 "clearstate [-y] NODE\n\nAsks for confirmation. First make sure that the node is powered off, "
                 "because the cluster then starts\nits resources elsewhere.",
                 changes=True,

@@ -13,12 +13,12 @@ on every node that may run it. For an embedded cluster, use the resource.d direc
 def ra_level() -> Level:
     agent = Argument("AGENT", "agents")
     return Level("ra", "list and describe resource agents", (
-        Command("classes", "ra:classes", "list classes and providers", (), "classes",
+        Command("classes", "ra:classes", "list the resource agent classes and OCF providers", (), "classes",
                 tells=True, example="classes", crmsh="same"),
-        Command("list", "ra:list_", "list the agents of a class",
+        Command("list", "ra:list_", "list the resource agents of a class",
                 (Argument("CLASS", "classes"), Argument("PROVIDER", "providers", optional=True)),
                 "list CLASS [PROVIDER]", tells=True, example="list ocf pacemaker", crmsh="same"),
-        Command("providers", "ra:providers", "list the providers of an agent",
+        Command("providers", "ra:providers", "list the OCF providers of a resource agent",
                 (Argument("TYPE"), Argument("CLASS", "classes", optional=True)), "providers TYPE [CLASS]",
                 tells=True, example="providers Dummy", crmsh="same"),
         Command("info", "ra:info", "show an agent's parameters and actions",
@@ -28,7 +28,7 @@ def ra_level() -> Level:
                 "common\nto all fence devices.",
                 ("meta",), tells=True, example="info ocf:pacemaker:Dummy",
                 crmsh="same"),
-        Command("validate", "ra:validate", "validate parameters with an agent",
+        Command("validate", "ra:validate", "check parameter values with an agent's validate-all action",
                 (agent, Argument("NAME=VALUE", "agent_values", optional=True, repeat=True)),
                 "validate [CLASS:[PROVIDER:]]TYPE [NAME=VALUE…]", example="validate ocf:pacemaker:Dummy op_sleep=0",
                 crmsh="same"),

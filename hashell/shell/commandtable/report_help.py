@@ -10,18 +10,28 @@ By default, collects the last twelve hours from all nodes over SSH. DEST is the 
 the .tar.gz suffix, or of the directory. Unreachable nodes are skipped with a warning."""
 
 REPORT_OPTIONS = (
-    Option("-f --from", 'start time: 2H, 1d, 30M, 1m (a month) ago, 20260131, "2026-01-31 14:30", 2pm', "FROM"),
-    Option("-t --to", "end time, in the same formats", "TO"),
-    Option("-n --node --nodes", "only these nodes; may be any host that ssh reaches", "NODE", completer="nodes"),
-    Option("-S --single", "this node only"),
-    Option("-d", "write a directory instead of a file"),
-    Option("-E", "include additional logs; may be a pattern", "FILE", completer="files"),
-    Option("-e", "exclude files with this name; may be a pattern", "FILE"),
-    Option("-p", "hide the values of these names, besides passw* and secret*", "PATTERN"),
-    Option("-s", "no effect: secrets are always hidden"),
-    Option("-Q", "quick: skip system information"),
+    Option(
+        "-f --from",
+        "start of the reported period: an age (30M, 2H, 1d; 1m is a month) "
+        'or a time (2pm, 20260131, "2026-01-31 14:30")',
+        "FROM",
+    ),
+    Option("-t --to", "end of the reported period, in the same formats as --from", "TO"),
+    Option(
+        "-n --node --nodes",
+        "collect data only from these nodes, which may be any hosts reachable over SSH",
+        "NODE",
+        completer="nodes",
+    ),
+    Option("-S --single", "collect data only from the local node"),
+    Option("-d", "write the report as a directory instead of an archive"),
+    Option("-E", "add this log file to the report; may be a glob pattern", "FILE", completer="files"),
+    Option("-e", "leave files with this name out of the report; may be a glob pattern", "FILE"),
+    Option("-p", "redact the values of parameters that match PATTERN, besides passw* and secret*", "PATTERN"),
+    Option("-s", "accepted for compatibility with crmsh; secrets are always redacted"),
+    Option("-Q", "create the report faster by skipping the system information"),
     Option("-Z", "overwrite an existing report"),
-    Option("-v --verbose", "list the contents"),
-    Option("-u --user", "the SSH user for the other nodes", "USER"),
-    Option("-X", "options for ssh", "OPTION"),
+    Option("-v --verbose", "list the files in the report, with their sizes"),
+    Option("-u --user", "log in to the other nodes as this SSH user", "USER"),
+    Option("-X", "pass this option to ssh when connecting to the other nodes", "OPTION"),
 )

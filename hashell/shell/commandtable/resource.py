@@ -9,12 +9,14 @@ _RSC = Argument("RESOURCE", "resources")
 _RSCS = Argument("RESOURCE", "resources", repeat=True)
 _OPT_RSC = Argument("RESOURCE", "resources", optional=True)
 _NODE = Argument("NODE", "nodes", optional=True)
-_KEEP = Option("--keep", "keep the constraint until `clear`")
-_LIFETIME = Option("--lifetime", "keep the constraint for this long, such as PT10M", "DURATION", implied="")
+_KEEP = Option("--keep", "keep the move's location constraint until `resource clear`")
+_LIFETIME = Option(
+    "--lifetime", "make the location constraint expire after this duration, such as PT10M", "DURATION", implied=""
+)
 _SECRET = (
-    Option("--file", "read the value from this file", "PATH", completer="files"),
-    Option("--from", "copy the value of this node", "NODE", completer="nodes"),
-    Option("--skip-unreachable", "proceed while a node is down"),
+    Option("--file", "read the secret's value from this file", "PATH", completer="files"),
+    Option("--from", "with sync: copy the secret from NODE to the other nodes", "NODE", completer="nodes"),
+    Option("--skip-unreachable", "change the secret even if a node is unreachable"),
 )
 _HOW = Argument("OPTION", "", ("force",), optional=True, repeat=True)
 _FORCE = Argument("force", "", ("force",), optional=True)
@@ -48,11 +50,11 @@ def _actions() -> tuple[Command, ...]:
                 "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
                 "interrupt it, the resources\nare started again. A resource that is not running is just started.",
                 changes=True, example="restart web", needs="cluster", crmsh="same"),
-        Command("promote", "resource.control:promote", "promote a clone", (_RSC,), "promote RESOURCE", changes=True,
-                edits=True, example="promote db-clone",
+        Command("promote", "resource.control:promote", "promote a promotable clone", (_RSC,), "promote RESOURCE",
+                changes=True, edits=True, example="promote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
-        Command("demote", "resource.control:demote", "demote a clone", (_RSC,), "demote RESOURCE", changes=True,
-                edits=True, example="demote db-clone",
+        Command("demote", "resource.control:demote", "demote a promotable clone", (_RSC,), "demote RESOURCE",
+                changes=True, edits=True, example="demote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
         Command("manage", "resource.control:manage", "let the cluster manage a resource", (_RSC,), "manage RESOURCE",
                 changes=True, edits=True, example="manage web", crmsh="same"),
@@ -87,12 +89,12 @@ def _actions() -> tuple[Command, ...]:
         Command("clear", "resource.control:clear", "remove the constraints created by move and ban", (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
                 edits=True, example="clear spare", needs="cluster", crmsh="same"),
-        Command("cleanup", "resource.control:cleanup", "clear failures, so that the cluster tries again",
+        Command("cleanup", "resource.control:cleanup", "clear resource failures, so that the cluster tries again",
                 (_OPT_RSC, _NODE, _FORCE), "cleanup [RESOURCE] [NODE] [force]", changes=True,
                 example="cleanup web", needs="cluster",
                 crmsh="better: refuses unknown names"),
         Command("refresh", "resource.control:refresh",
-            "delete the operation history and probe again", (_OPT_RSC, _NODE, _FORCE),
+            "delete the operation history of resources and probe them again", (_OPT_RSC, _NODE, _FORCE),
                 "refresh [RESOURCE] [NODE] [force]", ("reprobe",), changes=True,
                 example="refresh web node1", needs="cluster",
                 crmsh="better: refuses unknown names"),
@@ -125,8 +127,8 @@ def resource_level() -> Level:
         Command("constraints", "resource.control:constraints", "show the constraints of a resource", (_RSC,),
                 "constraints RESOURCE", tells=True, example="constraints web",
                 crmsh="better: prints statements, and includes ordering constraints"),
-        Command("operations", "resource.control:operations", "show the operation history", (_OPT_RSC, _NODE),
-                "operations [RESOURCE] [NODE]", tells=True, example="operations web",
+        Command("operations", "resource.control:operations", "show the operation history of resources",
+                (_OPT_RSC, _NODE), "operations [RESOURCE] [NODE]", tells=True, example="operations web",
                 crmsh="better: also shows operations that later ones have superseded"),
         Command("failcount", "resource.control:failcount", "show, set or delete a resource's fail count on a node",
                 (_RSC, _VERB, Argument("NODE", "nodes"), _VALUE, Argument("OPERATION", optional=True),
@@ -135,7 +137,7 @@ def resource_level() -> Level:
                 "failcount RESOURCE set NODE VALUE "
                 "[OPERATION [INTERVAL]]\n\nFor set, OPERATION defaults to monitor. Without OPERATION, delete and\n"
                 "setting 0 clear the counts of all operations.", example="failcount web show node1", crmsh="same"),
-        Command("secret", "resource.secret:secret", "keep a parameter out of the CIB",
+        Command("secret", "resource.secret:secret", "store a sensitive parameter in files on the nodes, not in the CIB",
                 (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
                  Argument("VALUE", optional=True, repeat=True)),
                 "secret RESOURCE set PARAMETER [VALUE|--file PATH] [--skip-unreachable]\n"
@@ -160,8 +162,8 @@ def resource_level() -> Level:
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nExplains why the resource runs where it "
                 "does, or is stopped, moving or waiting. Each cause comes\nwith the command that removes it.",
                 forms=True, tells=True, example="why web node2", crmsh="new"),
-        Command("scores", "resource.control:scores", "show the placement scores", (), "scores",
-                tells=True, example="scores",
+        Command("scores", "resource.control:scores", "show the placement score of each resource on each node", (),
+                "scores", tells=True, example="scores",
                 crmsh="same"),
     )  # fmt: skip
     attributes = (

@@ -9,18 +9,22 @@ from hashell.shell.commandtable.status import status_commands
 from hashell.shell.programs import PROGRAMS
 
 _WORDS = Argument("OPTION", optional=True, repeat=True)
-_STRICT = Option("--strict", "fail on warnings too")
-_FORMAT = (Option("--check", "only list the files that would change"), Option("--diff", "only show the changes"))
+_STRICT = Option("--strict", "fail the check on warnings as well as errors")
+_FORMAT = (
+    Option("--check", "list the files that need reformatting, without changing them"),
+    Option("--diff", "show the formatting changes as a diff, without writing them"),
+)
 _APPLY = (
-    Option("--check", "only show the differences and the plan; exit with 10 if there are any"),
-    Option("--prune", "delete the objects and properties that the files do not name"),
-    Option("--allow", "permit these disruptions: restart, move, stop, demote, fence", "KIND,…",
+    Option("--check", "show the differences and planned actions without applying them; exit with 10 if there are any"),
+    Option("--prune", "delete the configuration objects and properties that the files do not define"),
+    Option("--allow", "let the change cause these kinds of disruption: restart, move, stop, demote, fence", "KIND,…",
            words=("restart", "move", "stop", "demote", "fence")),
-    Option("--expect", "refuse any plan but the one with this id", "PLAN-ID"),
-    Option("--secrets", "read the values of lrm:// from DIRECTORY/RESOURCE/PARAMETER", "DIRECTORY", completer="files"),
+    Option("--expect", "apply the change only if its plan still has this id, as printed by --check", "PLAN-ID"),
+    Option("--secrets", "read the value of each secret (lrm://) parameter from DIRECTORY/RESOURCE/PARAMETER",
+           "DIRECTORY", completer="files"),
     Option("-w --wait", "wait until the resources are in their configured state"),
-    Option("--timeout", "wait at most this long (default: 300); implies waiting", "SECONDS"),
-    Option("-F --force", "accept validation errors and risks, but no further disruptions"),
+    Option("--timeout", "wait at most this long for the resources (default: 300 seconds); implies --wait", "SECONDS"),
+    Option("-F --force", "apply despite validation errors and risks; disruptions still need --allow"),
 )  # fmt: skip
 _APPLY_HELP = """apply [OPTION…] FILE…
 
@@ -43,8 +47,9 @@ def root_level() -> Level:
             Command("demo", "programs:demo", "run a three-node demo cluster with a web server on this host", (_WORDS,),
                     "demo …\n\nSee `hashell demo --help` for the options.",
                     example="demo", needs="terminal", crmsh="new",
-                    options=(Option("--stop", "stop an earlier demo's cluster"), Option("-h --help", "print help"))),
-            Command("apply", "toplevel.apply:apply", "make the configuration match files",
+                    options=(Option("--stop", "stop the cluster that an earlier demo left running"),
+                             Option("-h --help", "print the help of the demo command"))),
+            Command("apply", "toplevel.apply:apply", "update the cluster configuration to match the given files",
                     (Argument("FILE", "files", repeat=True),), _APPLY_HELP, example="apply web.crm", crmsh="new",
                     options=_APPLY, strict=True, forms=True),
             Command("check", "toplevel.crm_files:check", "validate configuration files without a cluster",

@@ -19,7 +19,7 @@ def sbd_level() -> Level:
         Command("status", "cluster.sbd:status", "show the sbd service, watchdogs, disks and fence device", (),
                 "status\n\nShows the status of each node, and warns about problems that would prevent fencing.",
                 example="status", needs="disk", crmsh="same"),
-        Command("configure", "cluster.sbd:configure", "show or change timeouts and the watchdog", (
+        Command("configure", "cluster.sbd:configure", "show or change the SBD timeouts and watchdog device", (
             Argument("show|NAME=VALUE", "", ("show", *_VALUES)),
             Argument("PART|NAME=VALUE", "", ("disk_metadata", "sysconfig", "property", *_VALUES), optional=True,
                      repeat=True)),
@@ -33,7 +33,7 @@ def sbd_level() -> Level:
                 "fenced node time to\nwrite a crash dump, which requires kdump.",
                 example="configure watchdog-timeout=30", needs="disk",
                 crmsh="better: resources keep running, and no node is wrongly considered fenced", changes_hosts=True),
-        Command("device", "cluster.sbd:device", "add or remove a disk", (
+        Command("device", "cluster.sbd:device", "add or remove a shared SBD disk", (
             Argument("add|remove", "", ("add", "remove")), Argument("DEVICE", "files", repeat=True)),
                 "device add|remove DEVICE…\n\nSBD uses one to three disks; with three, two must be readable. A new "
                 "disk is checked on every node\nbefore anything is written. A disk in use is refused, and a disk "

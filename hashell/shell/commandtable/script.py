@@ -11,12 +11,12 @@ _NAME = Argument("NAME", "templates")
 
 def script_level() -> Level:
     return Level("script", "run configuration wizards", (
-        Command("list", "script.wizards:list_", "list the wizards",
+        Command("list", "script.wizards:list_", "list the configuration wizards",
                 (Argument("all|names", "", ("all", "names"), optional=True, repeat=True),), "list [all] [names]",
                 tells=True, example="list",
                 crmsh="other: there are fewer scripts, some also under crmsh's names; set SAP, DB2, Oracle and GFS2 "
                       "up with `configure primitive`"),
-        Command("show", "script.wizards:show", "describe a wizard and its parameters",
+        Command("show", "script.wizards:show", "describe a configuration wizard and its parameters",
                 (_SCRIPT, Argument("all", "", ("all",), optional=True)), "show SCRIPT", ("info", "describe"),
                 example="show web-server", crmsh="same"),
         Command("verify", "script.wizards:verify", "preview a wizard's configuration without applying it", (_SCRIPT,
@@ -30,7 +30,7 @@ def script_level() -> Level:
                 example="run virtual-ip id=web-ip ip=192.0.2.7",
                 crmsh="other: shows the statements and what the cluster would do, then asks at a terminal; it "
                       "installs no packages"),
-        Command("json", "script.json_api:json_", "describe or run wizards through JSON",
+        Command("json", "script.json_api:json_", "list, describe or run configuration wizards, with JSON output",
                 (Argument("SCRIPT|REQUEST", "scripts", optional=True, repeat=True),),
                 "json [SCRIPT…]\njson REQUEST\n\nREQUEST is a JSON array in crmsh's format: [\"list\"], [\"show\", "
                 "NAME], [\"verify\", NAME, VALUES] or\n[\"run\", NAME, VALUES]. The reply is one object per line, "
@@ -41,7 +41,7 @@ def script_level() -> Level:
 def template_level() -> Level:
     chosen = Argument("NAME", "templates", optional=True)
     return Level("template", "save wizard parameters to edit and apply later", (
-        Command("new", "configure.template:new", "create a template from one or more wizards",
+        Command("new", "configure.template:new", "create a template, a saved set of parameters for wizards",
                 (Argument("NAME"), Argument("SCRIPT|params|NAME=VALUE", "scripts", optional=True, repeat=True)),
                 "new [NAME] SCRIPT… [params NAME=VALUE…]\n\nNAME defaults to the wizard's name. A NAME that you "
                 "give also becomes the id of the generated\nresource, unless you set id=.",
@@ -51,20 +51,21 @@ def template_level() -> Level:
                 "list [templates|configs]\n\n`templates` lists only the wizards, and `configs` only the saved "
                 "templates.",
                 example="list", crmsh="same"),
-        Command("show", "configure.template:show", "show the statements that a template generates", (chosen,),
+        Command("show", "configure.template:show", "show the configuration that a saved template generates", (chosen,),
                 "show [NAME]",
                 example="show kept", crmsh="same"),
-        Command("load", "configure.template:load", "select the current template and show its values", (chosen,),
+        Command("load", "configure.template:load", "select a saved template for later commands and show its values",
+                (chosen,),
                 "load [NAME]\n\n`show`, `edit` and `apply` then default to this template. Without NAME, clears the "
                 "selection.",
                 example="load kept\napply update", crmsh="same"),
-        Command("edit", "configure.template:edit", "edit the values of a template", (chosen,), "edit [NAME]",
-                example="edit kept", needs="terminal", crmsh="same"),
-        Command("apply", "configure.template:apply", "apply a template to the working copy",
+        Command("edit", "configure.template:edit", "edit the parameter values of a saved template", (chosen,),
+                "edit [NAME]", example="edit kept", needs="terminal", crmsh="same"),
+        Command("apply", "configure.template:apply", "load a saved template's configuration as uncommitted changes",
                 (Argument("replace|update|NAME", "templates", ("replace", "update"), optional=True), chosen),
                 "apply [replace|update] [NAME]\n\nreplace, the default, first erases everything except the nodes.",
                 example="apply update kept", crmsh="same"),
-        Command("delete", "configure.template:delete", "delete a template",
+        Command("delete", "configure.template:delete", "delete a saved configuration template",
                 (_NAME, Argument("force", "", ("force",), optional=True)), "delete NAME [force]",
                 example="delete kept", crmsh="same"),
     ))  # fmt: skip

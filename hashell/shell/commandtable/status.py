@@ -32,7 +32,7 @@ def status_commands() -> tuple[Command, ...]:
                 f"status [{'|'.join(words)}] [--output-as=text|json|xml]\n\n{OUTPUT}", ("st",), forms=True,
                 tells=True, example="status bynode inactive", crmsh="same",
                 parser="hashell.shell.commands.toplevel.status"),
-        Command("verify", "toplevel.status:verify", "check the configuration of the cluster",
+        Command("verify", "toplevel.status:verify", "check the configuration of the cluster for errors",
                 (Argument("scores", "", ("scores",), optional=True),), "verify [scores]", tells=True, example="verify",
                 crmsh="same"),
         Command("why", "toplevel.status:why", "explain the state of a resource or node",

@@ -77,7 +77,7 @@ def _clean_draft(exposure: Exposure, path: Path) -> None:
     text = compact(change_to_xml(draft))
     write_atomically(path, text, mode=0o600)
     if exposure.occurs_in(text):
-        raise ValueError("another object in the draft has the same value")
+        raise ValueError("another object in the saved draft still contains the secret's value")
 
 
 def _clean_history(exposure: Exposure, path: Path) -> None:

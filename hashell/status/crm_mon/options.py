@@ -33,7 +33,7 @@ def add_options(add: Callable[..., object]) -> None:
         const="2",
         default="1",
         choices=("0", "1", "2", "3"),
-        help="fencing: 0 none, 1 failed and pending, 2 last successes too, 3 everything",
+        help="how much fencing history to show: 0 none, 1 failed and pending, 2 also the last successes, 3 all",
     )
     add(
         "-L",

@@ -121,7 +121,7 @@ class EditorActions(ViewActions):
             studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
-            self.warn("no cluster data yet")
+            self.warn("no cluster data yet; try again once the monitor has connected")
 
     def _selected_names(self) -> tuple[str, ...]:
         """Return the ids under the cursor: the row's resource or constraint, and the column's node."""

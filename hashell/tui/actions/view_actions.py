@@ -47,7 +47,7 @@ class ViewActions(ClusterActions):
 
     def action_help(self) -> None:
         note = "Every change asks first. When the connection is lost the last known state stays, marked STALE."
-        self.push_screen(Help("The board", [*help_lines(), "", *GLOSSARY], note))
+        self.push_screen(Help("Monitor keys", [*help_lines(), "", *GLOSSARY], note))
 
     def action_tab(self, tab: str) -> None:
         self.query_one(TabbedContent).active = tab
@@ -64,7 +64,7 @@ class ViewActions(ClusterActions):
     async def _show_details(self, row: Row) -> None:
         view, tab, column = self.view, self.tab, self.selected_node()
         if view.shown.cib is None:
-            self.warn("no cluster data yet")
+            self.warn("no cluster data yet; try again once the monitor has connected")
             return
         work = partial(self._details_loader, view, row, column.name if column is not None else "", tab)
         asked_at = self._cursor_context()
@@ -134,7 +134,7 @@ class ViewActions(ClusterActions):
     def action_what_if(self) -> None:
         node, resource, shot = self.selected_node(), self.selected_resource(), self.view.shown
         if shot.cib is None:
-            self.warn("no cluster data yet")
+            self.warn("no cluster data yet; try again once the monitor has connected")
             return
         cib = shot.cib
         choices: list[tuple[str, str]] = []
@@ -191,7 +191,7 @@ class ViewActions(ClusterActions):
     def action_step(self, step: int) -> None:
         view = self.view
         if view.watched.replay is None:
-            self.warn("this source has no saved scheduler inputs")
+            self.warn("the monitored cluster or file has no saved scheduler inputs")
             return
         view.watched.replay.refresh()
         count = len(view.watched.replay.inputs)
@@ -203,7 +203,7 @@ class ViewActions(ClusterActions):
                 self.warn("there is no later state" if count else "no earlier states are saved here")
             return
         if position + step < 0:
-            self.warn("there is no earlier state")
+            self.warn("there is no earlier state among the saved scheduler inputs")
             return
         self.run_worker(self._show_saved_input(position + step), group="travel", exclusive=True)
 

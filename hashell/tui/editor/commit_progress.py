@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from hashell.client.cluster_source import Source
 
-_KEYS = "(These keys work on the board: Esc Esc returns there.{})"
+_KEYS = "(These keys work in the main view: Esc Esc returns there.{})"
 _UNDO = " z there rolls the change back."
 # Timeout for applying a change.
 _SECONDS = 600.0

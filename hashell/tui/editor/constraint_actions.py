@@ -177,7 +177,7 @@ class RuleActions(StudioBase):
 
     async def _switch_fencing_on(self) -> None:
         if await self.change(Draft.switch_fencing_on):
-            self.notify("fencing is enabled in the draft; ^S reviews it")
+            self.notify("fencing is enabled in the draft; press ^S to review and commit it")
 
     async def _add_device(self, node: str) -> None:
         """Ask for a fence agent for `node` ('' if there are no nodes yet) and open its form."""

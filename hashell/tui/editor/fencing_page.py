@@ -170,7 +170,7 @@ class FencingPage(Vertical):
 
     def _test(self, wanted: list[tuple[str, str]]) -> None:
         if self._ask is None:
-            self.notify("testing a device requires a running cluster", severity="warning")
+            self.notify("testing a fence device requires a running cluster", severity="warning")
             return
         new = [one for one in wanted if self._tests.get(one, True) is not None]
         self._tests |= dict.fromkeys(new)
@@ -236,7 +236,7 @@ def summarize_fencing(cib: etree._Element, found: Sequence[NodeFencing], lacking
     told = [f"Nothing fences {names}: services of a lost node cannot start elsewhere until it is fenced."]
     reasons = dict.fromkeys(lacking.get(node, FencingGap()) for node in bare)
     if stopped := [lack.device for lack in reasons if lack.device and not lack.barred]:
-        told.append(f"Stopped: {', '.join(stopped)}. Key S on the board starts a device.")
+        told.append(f"Stopped: {', '.join(stopped)}. Key S in the main view starts a device.")
     if barred := [lack.device for lack in reasons if lack.barred]:
         told.append(f"No other online node may use {', '.join(barred)}: check the location constraints.")
     told += [f"Cause: {lack}." for lack in reasons if lack.cause]

@@ -9,26 +9,28 @@ from hashell.model.command_hints import translate_commands
 from hashell.tui.keys import Command, build_key_hints, find_key_hint
 
 COMMANDS: tuple[Command, ...] = (
-    Command("a", "add", "Add", "add a service, a device, a node, an option …", "Edit", footer=1),
+    Command("a", "add", "Add", "add a resource, fence device, node or option", "Edit", footer=1),
     Command("R", "rule", "Rule", "add a location, colocation or order constraint", "Edit", footer=1),
-    Command("g", "group", "Group", "group resources: same node, started in order", "Edit", footer=2),
-    Command("enter", "edit", "Edit", "edit the selected object", "Edit", "Enter", footer=1),
-    Command("d", "delete", "Delete", "delete the object and what depends on it", "Edit", footer=1),
-    Command("v", "text", "Text", "edit the object as text", "Edit", footer=2),
-    Command("ctrl+z", "undo", "Undo", "undo the last change to the draft", "Edit", "^Z", footer=1),
+    Command("g", "group", "Group", "group resources to run together and start in order", "Edit", footer=2),
+    Command("enter", "edit", "Edit", "edit the selected configuration object", "Edit", "Enter", footer=1),
+    Command("d", "delete", "Delete", "delete the selected object and what depends on it", "Edit", footer=1),
+    Command("v", "text", "Text", "edit the selected object as text in crm syntax", "Edit", footer=2),
+    Command("ctrl+z", "undo", "Undo", "undo the last uncommitted change", "Edit", "^Z", footer=1),
     Command("ctrl+y", "redo", "Redo", "redo the undone change", "Edit", "^Y"),
-    Command("ctrl+s", "review", "Review", "review and commit the draft", "Draft", "^S", footer=1, changes=True),
-    Command("X", "discard", "Discard", "discard the whole draft", "Draft"),
+    Command(
+        "ctrl+s", "review", "Review", "review and commit the pending changes", "Draft", "^S", footer=1, changes=True
+    ),
+    Command("X", "discard", "Discard", "discard all uncommitted changes", "Draft"),
     Command("p", "next_finding", "Next error", "go to the next error or warning", "Draft"),
     Command("L", "app.log", "Log", "list this session's changes as shell commands", "Draft"),
     Command("W", "save", "Save", "write the whole configuration to a .crm file", "Draft"),
-    Command("O", "load", "Load", "load a .crm file into the draft", "Draft"),
+    Command("O", "load", "Load", "load a .crm file as uncommitted changes", "Draft"),
     Command("G", "graph", "Graph", "show the constraint graph", "View", footer=3),
     Command("F", "fencing", "Fencing", "show each node's fence devices and their state", "View", footer=3),
-    Command("space", "fold", "Fold", "fold or unfold", "View", "Space"),
+    Command("space", "fold", "Fold", "collapse or expand the selected entry", "View", "Space"),
     Command("slash", "app.find", "Find", "search objects and actions by name", "View", "/", footer=3),
-    Command("question_mark", "help", "Help", "this page", "View", "?", footer=1),
-    Command("escape", "leave", "Board", "back to the board; the draft stays", "View", "Esc", footer=1),
+    Command("question_mark", "help", "Help", "show the editor's keyboard shortcuts", "View", "?", footer=1),
+    Command("escape", "leave", "Board", "leave the editor, keeping uncommitted changes", "View", "Esc", footer=1),
 )
 
 # Maps unbound letters to the command bound to the same letter in the other case.

@@ -390,7 +390,7 @@ class Studio(RuleActions):
         names = [finding.about for finding in self.findings if finding.about]
         here = self.outline.entry
         if not names:
-            self.notify("no errors or warnings")
+            self.notify("the configuration has no errors or warnings")
             return
         place = names.index(here.id) + 1 if here is not None and here.id in names else 0
         self.outline.go_to(names[place % len(names)])
@@ -401,7 +401,7 @@ class Studio(RuleActions):
     def on_key(self, event: events.Key) -> None:
         """Show a hint with the correct shortcut if the user pressed its letter in the wrong case."""
         if self.editor is None and (meant := MISTYPED.get(event.key)) is not None:
-            self.notify(f"{event.key} does nothing here: {meant.key} is {meant.title}", severity="warning")
+            self.notify(f"key {event.key} does nothing here: press {meant.key} for {meant.title}", severity="warning")
 
     def action_help(self) -> None:
         self.app.push_screen(Help("The configuration", help_lines(COMMANDS)))

@@ -32,9 +32,21 @@ from hashell.tui.widgets.grid import Grid, Row
 
 COMMANDS = (
     Command("enter", "explain", "Explain", "explain the selected event", "View", "Enter", footer=1),
-    Command("d", "compare", "Compare", "mark this event, or compare it with the marked one", "View", footer=1),
-    Command("slash", "choose", "Show only", "filter by node, resource, event type or text", "View", "/", footer=1),
-    Command("escape", "back", "Back", "clear the mark or filter, or go back", "View", "Esc", footer=1),
+    Command(
+        "d", "compare", "Compare", "mark an event, or compare the selected event with the marked one", "View", footer=1
+    ),
+    Command(
+        "slash",
+        "choose",
+        "Show only",
+        "filter the history by node, resource, event type or text",
+        "View",
+        "/",
+        footer=1,
+    ),
+    Command(
+        "escape", "back", "Back", "clear the marked event or the filter, or leave the history", "View", "Esc", footer=1
+    ),
 )
 # Each request for older events multiplies the period by _FURTHER; request number _ALL loads everything.
 _FURTHER, _ALL = 6.0, 3

@@ -21,9 +21,9 @@ from hashell.tui.sources.feed import Feed
 from hashell.tui.widgets.grid import Cell, Grid, Row
 
 COMMANDS = (
-    Command("enter", "open", "Open", "open this cluster", "View", "Enter", footer=1),
+    Command("enter", "open", "Open", "open the selected cluster in the monitor", "View", "Enter", footer=1),
     Command("p", "next_problem", "Next problem", "go to the next cluster that needs attention", "View", footer=1),
-    Command("escape", "leave", "Back", "back to the board", "View", "Esc", footer=1),
+    Command("escape", "leave", "Back", "return to the monitor's main view", "View", "Esc", footer=1),
 )
 _COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "Problem")
 # Seconds between redraws.

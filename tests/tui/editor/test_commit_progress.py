@@ -14,7 +14,7 @@ from tests.tui.editor.alone import alone
 def test_what_helps_is_a_key() -> None:
     *problems, keys = new_problems(cluster(), cluster(db_failed=True))
     assert "key c on db" in " ".join(problems) and "hashell" not in " ".join(problems)
-    assert "keys work on the board" in keys
+    assert "keys work in the main view" in keys
     assert not new_problems(cluster(), cluster())
 
 

@@ -45,7 +45,7 @@ async def test_the_small_letter_names_the_big_one(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         await studio(app, pilot)
         await press(pilot, "r")
-        assert [one.message for one in app._notifications] == ["r does nothing here: R is Rule"]
+        assert [one.message for one in app._notifications] == ["key r does nothing here: press R for Rule"]
 
 
 async def test_the_graph_leads_to_what_it_shows(tmp_path: Path) -> None:

@@ -68,7 +68,7 @@ def save(session: Session, words: list[str]) -> None:
     if not words and (trial.live or not path.exists()):
         raise failed(
             f"the status came from {trial.origin}, which is not a file",
-            "name one: cibstatus save FILE",
+            "name a file: cibstatus save FILE",
             reason="no-such-file",
         )
     try:
@@ -126,7 +126,7 @@ def _inject(session: Session, **changes: object) -> None:
 
 def quorum(session: Session, words: list[str]) -> None:
     if boolean(words[0]) is None:
-        raise failed(f"'{words[0]}' is not a boolean", "quorum true|false", reason="invalid-value")
+        raise failed(f"'{words[0]}' is not a boolean", "usage: quorum true|false", reason="invalid-value")
     _inject(session, quorum=str(is_true(words[0])).lower())
 
 
@@ -184,7 +184,9 @@ def op(session: Session, words: list[str]) -> None:
     injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")
     if injection is None:
         raise failed(
-            f"invalid operation '{words[0]}'", "OPERATION[:INTERVAL], such as monitor:10s", reason="invalid-value"
+            f"invalid operation '{words[0]}'",
+            "expected OPERATION[:INTERVAL], such as monitor:10s",
+            reason="invalid-value",
         )
     _inject(session, operations=(injection,))
     if state is not None:

@@ -281,13 +281,13 @@ async def _read_cib_file(path: Path) -> etree._Element:
 def reset(session: Session, words: list[str]) -> None:
     path = _require_shadow(session, words[0])
     _write(path, _read_origin(session), False)
-    session.note(f"copied the configuration of the cluster to {words[0]}")
+    session.note(f"copied the configuration of the cluster to the shadow CIB {words[0]}")
 
 
 def delete(session: Session, words: list[str]) -> None:
     path = _require_shadow(session, words[0])
     if session.options.shadow == words[0]:
-        raise failed(f"{words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
+        raise failed(f"shadow CIB {words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
     try:
         path.unlink()
     except OSError as error:

@@ -91,7 +91,7 @@ def edit(session: Session, words: list[str]) -> None:
             run_editor(editor_command(preferred), file.name)
             current = decode_conf(read_source_bytes(file.name, MAX_TEXT_BYTES))
         if current == before and is_portable(stored):
-            session.note("nothing was changed")
+            session.note("nothing was changed in corosync.conf")
             return
         try:
             conf_updates.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
@@ -106,7 +106,8 @@ def edit(session: Session, words: list[str]) -> None:
         own.write(own.settings.corosync_conf, encode_text(current))
         session.connection.count_change()
         session.note(
-            f"written; `corosync push` copies it to the other nodes; {conf_updates.activation_hint(current, before)}"
+            "corosync.conf written; `corosync push` copies it to the other nodes; "
+            f"{conf_updates.activation_hint(current, before)}"
         )
         return
 
@@ -129,7 +130,9 @@ def pull(session: Session, words: list[str]) -> None:
     own = own_host(session)
     other = chosen_hosts(session.environ(), words[:1])[0]
     if other.name == own.name:
-        raise failed(f"{own.name} is this node", "name another one", reason="local-node-named")
+        raise failed(
+            f"cannot pull corosync.conf: {own.name} is this node", "name another node", reason="local-node-named"
+        )
     text, before = _read_valid_conf(session, own, other), own.conf()
     execute_plan(conf_updates.plan_copy(text, other, [own], force=True), session.tell)
     session.note(f"corosync.conf copied from {other.name}; {conf_updates.activation_hint(text, before)}")
@@ -199,7 +202,7 @@ def _change_links(session: Session, work: Callable[[CorosyncEditor], object]) ->
 
 def link_add(session: Session, words: list[str]) -> None:
     addresses, options = _parse_link_arguments(words, "add NODE=ADDRESS… [options NAME=VALUE…]")
-    _change_links(session, lambda text: session.note(f"link {text.add_link(addresses, options)}"))
+    _change_links(session, lambda text: session.note(f"adding link {text.add_link(addresses, options)}"))
 
 
 def link_update(session: Session, words: list[str]) -> None:

@@ -83,7 +83,9 @@ def _isolate_host(session: Session) -> None:
     links = text.links().values() if text is not None else []
     others = [address for of_link in links for name, address in of_link.items() if name != here]
     if not others:
-        raise failed("this host has no peer nodes", "cluster status", reason="not-in-cluster")
+        raise failed(
+            "cannot cause a split-brain: this host has no peer nodes", "see `cluster status`", reason="not-in-cluster"
+        )
     ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]
     close, open_ = ("; ".join(f"{ip} {verb} {way}" for ip, way in ways) for verb in ("add", "del"))
     result = subprocess.run(["sh", "-c", f"set -e; {close}"], capture_output=True)
@@ -112,7 +114,11 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
     source = find_source(session.base_environ())
     settings = host.settings if host is not None else source.settings if isinstance(source, LiveSource) else None
     if settings is None:
-        raise failed("a CIB file has no daemons", "crash_test needs a running cluster", reason="live-cluster-required")
+        raise failed(
+            "cannot kill a daemon: a CIB file has no daemons",
+            "crash_test needs a running cluster",
+            reason="live-cluster-required",
+        )
     if host is not None and not host.local:
         raise failed(
             f"{host.name} is not the local host", f"run crash_test there: ssh {host.name}", reason="local-node-required"
@@ -123,7 +129,9 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
     found = [pid for pid in everybody if _process_name(pid) in wanted]
     if not found:
         raise failed(
-            f"no process of {', '.join(_DAEMONS[option])} runs here", "cluster status", reason="cluster-not-running"
+            f"nothing to kill: no process of {', '.join(_DAEMONS[option])} runs here",
+            "see `cluster status`",
+            reason="cluster-not-running",
         )
     killed = " ".join(f"{_process_name(pid) or option[7:]} ({pid})" for pid in found)
     for pid in found:

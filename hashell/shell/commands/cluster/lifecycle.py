@@ -145,7 +145,7 @@ def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
     typed = "" if session.interactive else "hashell "
     example = "" if _has_services(session) else f", or {typed}configure load update examples/web-cluster.crm"
     session.note(f"next: {typed}status, {typed}monitor{example}")
-    session.note(f"custom agents: {own_agents(cluster.base)}/PROVIDER/NAME is ocf:PROVIDER:NAME")
+    session.note(f"to add the custom agent ocf:PROVIDER:NAME, install it as {own_agents(cluster.base)}/PROVIDER/NAME")
 
 
 def _has_services(session: Session) -> bool:
@@ -280,7 +280,7 @@ def kill(session: Session, words: list[str]) -> None:
     cluster = open_embedded(session)
     if cluster is None:
         raise failed(
-            "cluster kill is for embedded nodes, and there are none",
+            "cluster kill is for embedded nodes, and no embedded cluster exists",
             "to power off a real node: node fence NODE",
             reason="embedded-cluster-required",
         )

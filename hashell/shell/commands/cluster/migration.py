@@ -74,7 +74,7 @@ def _parse(words: Arguments) -> _MigrateArguments:
     if words.has("--to") and found.to not in STACKS:
         raise _usage_error(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
     if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
-        raise _usage_error(f"positional arguments are node names; use --to {stack}")
+        raise _usage_error(f"'{stack}' would be read as a node name; use --to {stack}")
     return found
 
 
@@ -96,7 +96,7 @@ def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Se
     if begun.turn in known and begun.turn not in names:
         raise failed(
             f"the migration of {begun.turn} was interrupted and must be finished first",
-            f"add {begun.turn} to the nodes",
+            f"repeat the command with {begun.turn} among the nodes",
             reason="operation-unfinished",
         )
     return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)

@@ -42,7 +42,7 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
 
 def add(session: Session, words: Arguments) -> ExitCode:
     if len(words) != 1:
-        raise _usage_error(_ADD, "expected one host")
+        raise _usage_error(_ADD, "expected one host to add as a remote node")
     port = words.get("--port")
     if port and not (port.isdigit() and 0 < int(port) < 65536):
         raise _usage_error(_ADD, f"invalid port '{port}'")
@@ -80,7 +80,7 @@ def _services(session: Session, name: str) -> list[str]:
 
 def remove(session: Session, words: Arguments) -> ExitCode:
     if len(words) not in (1, 2):
-        raise _usage_error(_REMOVE, "expected one node")
+        raise _usage_error(_REMOVE, "expected one node to remove, optionally followed by its host")
     force = session.options.force or words.has("--force")
     name = words[0]
     _members(session, f"cluster remove-remote {name}", f"resource stop {name}, then: configure delete {name}")

@@ -115,7 +115,7 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
             reason="cluster-unhealthy",
         )
     if not begun:
-        session.confirm(f"Begin with {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
+        session.confirm(f"Run these steps on {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
         ordered = replace(ordered, services=sorted(cluster.services()))
         kept = saved_job.save_cib(settings, session.cib().root)
         note(session.tell, f"the current configuration was saved to {kept}")

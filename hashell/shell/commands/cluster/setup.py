@@ -144,7 +144,8 @@ def join(session: Session, words: Arguments) -> ExitCode:
         session.note(f"{local_hostname()} is a node of cluster {found.text.cluster} already")
         if found.voter and not options.voter:
             session.note(
-                f"it is a voter; to run resources: `cluster remove {local_hostname()}` on another node, then join again"
+                "this host is a voter; to let it run resources, "
+                f"run `cluster remove {local_hostname()}` on another node, then join again"
             )
         return ExitCode.OK if found.voter else cluster_join.settle(session.tell, running)
     if not options.quiet:
@@ -171,7 +172,7 @@ def _warn_if_unfenceable(session: Session) -> None:
         if any(node == me and not lack.device for node, lack in session.board().unfenced):
             command = suggest_device_command(session.cib().root, me)
             message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
-            session.tell(Warned(message=message, hint=f"`{command}`; see `help Fencing`"))
+            session.tell(Warned(message=message, hint=f"add one with `{command}`; see `help Fencing`"))
     except HashellError:
         return  # the join succeeded, and `cluster health` reports this too
 

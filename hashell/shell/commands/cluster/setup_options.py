@@ -88,7 +88,7 @@ def _stage(word: str, command: str) -> str:
         option = "-c" if command == "join" else "-N"
         raise failed(
             f"{command} has no stage '{word}'",
-            f"{meant} machine {word}: cluster {command} {option} {word}; stages: {' '.join(STAGES[command])}",
+            f"{meant} host {word}: cluster {command} {option} {word}; stages: {' '.join(STAGES[command])}",
             reason="unexpected-argument",
         )
     return word

@@ -131,7 +131,7 @@ def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Se
         check_names(names, hosts)
         return RollingJob(INSTALL, names or everybody, standby)
     if not names:
-        raise _usage_error("name a wheel of hashell, or a checkout")
+        raise _usage_error("missing release to install: name a wheel of hashell, or a source directory")
     source = Path(names.pop(0))
     check_names(names, hosts)
     return RollingJob(INSTALL, names or everybody, standby, what=str(_stage_wheel(source)))
@@ -141,7 +141,11 @@ def _stage_wheel(source: Path) -> Path:
     """Build or copy the wheel into a directory that lasts for the upgrade, and return its path. Raises HashellError."""
     folder = saved_job.job_directory(NodeSettings()) / "new"
     if not source.exists():
-        raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout", reason="no-such-file")
+        raise failed(
+            f"there is no {source} to upgrade from",
+            "name a wheel of hashell, or a source directory",
+            reason="no-such-file",
+        )
     for old in folder.glob("*.whl"):
         old.unlink()
     words = [
@@ -159,7 +163,7 @@ def _stage_wheel(source: Path) -> Path:
     if result.returncode:
         raise failed(
             f"cannot build a wheel from {source}: {last_line(result.stderr)}",
-            "name a wheel of hashell, or a checkout",
+            "name a wheel of hashell, or a source directory",
             reason="invalid-package",
         )
     found = sorted(folder.glob("*.whl"))

@@ -166,5 +166,7 @@ def _refuse_unselected_ids(session: Session, known: list[tuple[bool, str]], stat
     ]
     if outside:
         raise failed(
-            f"elements {', '.join(outside)} already exist", "select them too, or use other ids", reason="id-in-use"
+            f"elements {', '.join(outside)} already exist outside the edited selection",
+            "select them too, or use other ids",
+            reason="id-in-use",
         )

@@ -121,7 +121,9 @@ def apply_loaded(session: Session, statements: list[Statement], method: str, *, 
         if method != "replace" or not session.options.force:
             raise
         fault = refusal.diagnostics[0]
-        session.tell(Warned(message=f"{fault.text()}: nothing is deleted, and the rest is added", hint=fault.remedy()))
+        session.tell(
+            Warned(message=f"{fault.text()}: nothing is deleted, and the file's objects are added", hint=fault.remedy())
+        )
         _apply(session, statements, "update", in_order=in_order)
 
 

@@ -30,7 +30,7 @@ def rsctest(session: Session, words: list[str]) -> ExitCode:
         element = config.get(name)
         primitives += [p for p in element.iter("primitive") if p not in primitives]
     if not primitives:
-        raise failed("no primitive named", "rsctest RESOURCE… [NODE…]", reason="missing-argument")
+        raise failed("no primitive to test was specified", "rsctest RESOURCE… [NODE…]", reason="missing-argument")
     _refuse_running(session, primitives)
     code = ExitCode.OK
     for name, registry in _test_targets(session, nodes):

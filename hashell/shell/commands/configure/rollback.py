@@ -47,7 +47,7 @@ def rollback(session: Session, words: Arguments) -> None:
     if not 0 < count <= len(changes):
         raise failed(
             f"rollback takes a number from 1 to {len(changes)}, or 'list'",
-            "`configure rollback list` shows them",
+            "`configure rollback list` shows the numbered changes",
             reason="invalid-value",
         )
     if session.pending:
@@ -92,7 +92,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     for change in changes:
         session.out(f"rolling back: {_describe_with_author(change)}")
     for failure in changes[-1].failed:
-        session.tell(Warned(message=f"the earlier configuration had a failure: {failure}"))
+        session.tell(Warned(message=f"the configuration being restored had a failure: {failure}"))
     if changes[0].takes_back:
         session.note(
             "the last change was a rollback, so this reapplies the change that it reverted; to go further back give "
@@ -103,14 +103,14 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     committed = False
     try:
         if not space.pending:
-            session.note("those changes are no longer in effect: the configuration stays as it is")
+            session.note("the changes to roll back are no longer in effect: the configuration stays as it is")
             return
         diff(session, [])
         show_plan(session)
         if plan_only:
             return
         if not session.ask("Do you want to commit this?", default=True):
-            session.note("nothing was done")
+            session.note("rollback cancelled; nothing was done")
             return
         confirm_commit(session)
         session.cluster().takes_back = tuple(change.ident for change in changes)

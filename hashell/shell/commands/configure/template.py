@@ -56,7 +56,11 @@ def new(session: Session, words: list[str]) -> None:
     alone = len(head) == 1 and is_wizard(head[0])
     name, scripts = (_free_name(head[0]), head) if alone else ("".join(head[:1]), head[1:])
     if not scripts:
-        raise failed(f"{name}: no script named", f"scripts: {' '.join(wizard_names())}", reason="missing-argument")
+        raise failed(
+            f"no script was specified for template {name}",
+            f"scripts: {' '.join(wizard_names())}",
+            reason="missing-argument",
+        )
     path = _path(name, there=False)
     if path.exists() and not session.options.force:
         raise failed(
@@ -122,7 +126,9 @@ def generate(name: str) -> str:
         raise failed(f"{path}: {str(error).splitlines()[0]}", f"template edit {name}", reason="invalid-file") from None
     if not parser.sections():
         raise failed(
-            f"{path} has no section", f"template delete {name}, then template new {name} SCRIPT", reason="invalid-file"
+            f"the template file {path} has no section with a wizard's parameters",
+            f"template delete {name}, then template new {name} SCRIPT",
+            reason="invalid-file",
         )
     return "".join(load_wizard(section).generate(dict(parser.items(section))) for section in parser.sections())
 
@@ -146,7 +152,9 @@ def edit(session: Session, words: list[str]) -> None:
     command = editor_command(session.preferences.get("core.editor"))
     if subprocess.run([*command, str(path)]).returncode != 0:
         raise failed(
-            f"{command[0]} ended with an error", "the template is as the editor left it", reason="program-failed"
+            f"the editor {command[0]} ended with an error",
+            "the template is as the editor left it",
+            reason="program-failed",
         )
     generate(name)
 

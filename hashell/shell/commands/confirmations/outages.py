@@ -132,7 +132,7 @@ def confirm_remote_address_change(session: Session, edit: Callable[[Cib], object
     after = Cib(deepcopy(before.root))
     edit(after)
     if warn_of_duplicate_starts(session, before.root, after.root):
-        session.confirm("Change it anyway")
+        session.confirm("Change the configuration anyway")
 
 
 def describe_outage(session: Session, names: Sequence[str]) -> str:

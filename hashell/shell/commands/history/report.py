@@ -79,7 +79,7 @@ def report(session: Session, words: Arguments) -> None:
         for pattern in options.extra:
             name = re.sub(r"\.(gz|bz2|xz)$", "", Path(pattern).name)  # compressed logs are stored uncompressed
             if not any(list(answer.folder.glob(name)) for answer in there):
-                session.tell(Warned(message=f"no node has {pattern}"))
+                session.tell(Warned(message=f"no node has a log file that matches {pattern}"))
         for answer in there:
             _trim_and_redact(answer, options)
         _write_cluster_state(session, top, options)

@@ -167,13 +167,16 @@ def setnodes(session_: Session, words: list[str]) -> None:
                 f"no records of node {word}", f"records exist for {', '.join(found.nodes())}", reason="no-history"
             )
     found.places = [place for place in found.places if place[0] in words]
-    session_.note(f"restricted to {', '.join(found.nodes()) or 'no node'}; choose the `history source` again to reset")
+    session_.note(
+        f"the history is restricted to {', '.join(found.nodes()) or 'no node'}; "
+        "choose the `history source` again to reset"
+    )
 
 
 def detail(session_: Session, words: list[str]) -> None:
     """Set the log detail: 0 omits routine messages, 1 shows every line."""
     if words[0] not in ("0", "1"):
-        raise failed(f"'{words[0]}' is not a level of detail", "0 or 1", reason="invalid-value")
+        raise failed(f"'{words[0]}' is not a level of detail", "expected 0 or 1", reason="invalid-value")
     session_records(session_).detail = int(words[0])
     note_session_only(session_)
 

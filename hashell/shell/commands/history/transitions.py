@@ -85,7 +85,7 @@ def transition(session: Session, words: list[str]) -> None:
     if len(names) > 1:
         raise failed(
             f"unexpected argument '{names[1]}'",
-            f"one transition, and any of {', '.join(_WORDS)}",
+            f"expected one transition, and any of {', '.join(_WORDS)}",
             reason="unexpected-argument",
         )
     _show_transition(session, found, found.choose(names[0] if names else ""), words)

@@ -290,12 +290,17 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
 def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
     """Warn if a permanent attribute has no effect, because it is an invalid boolean or a transient one overrides it."""
     if attribute in ("standby", "maintenance") and boolean(value) is None:
-        session.tell(Warned(message=f"{attribute}={value} counts as off", hint=f"`node {attribute} {name}` sets it"))
+        session.tell(
+            Warned(
+                message=f"{attribute}={value} counts as off, because the value is not a boolean",
+                hint=f"`node {attribute} {name}` turns it on",
+            )
+        )
     other = next((pair.get("value", "") for pair in nodes.find_transient_pairs(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = f"this has no effect yet: the status attribute {attribute}={other} overrides it until {name} restarts"
         command = shlex.join(("node", "status-attr", name, "delete", attribute))
-        session.tell(Warned(message=message, hint=f"`{command}` removes it"))
+        session.tell(Warned(message=message, hint=f"`{command}` removes the status attribute"))
 
 
 def attribute(session: Session, words: list[str]) -> None:

@@ -334,7 +334,7 @@ def meta(session: Session, words: list[str]) -> None:
     resource, verb, typed, *value = words
     name = resolve_meta_name(Cib(session.connection.read_cib()), resource, typed) if typed in RENAMED_META else typed
     if name != typed and verb != "show":
-        session.note(f"{resource}: {typed} is converted to {name}")
+        session.note(f"{resource}: the meta attribute {typed} is converted to {name}")
     _attribute(session, "meta_attributes", "meta", [resource, verb, name, *value])
 
 

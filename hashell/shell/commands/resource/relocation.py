@@ -62,7 +62,7 @@ def move(session: Session, words: Arguments) -> None:
     if session.is_file or target.stays or not request.origins:
         apply_edit(session, request.edit)
         if not session.is_file and not target.stays:
-            session.note(f"it is not running, so the move constraint stays until `resource clear {words[0]}`")
+            session.note(f"{words[0]} is not running, so the move constraint stays until `resource clear {words[0]}`")
         return
     move_and_wait(session, request, SECONDS)
 

@@ -122,9 +122,11 @@ def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, param
     session.history = None  # its cached files are gone
     session.note(f"{parameter} is stored on {' '.join(before.copies)}, not in the CIB")
     for path in left:
-        warn(session.tell, f"cannot erase the value from {path}", "inspect it, and delete it")
+        warn(session.tell, f"cannot erase the secret's value from {path}", "inspect the file, and delete it")
     if replaced - {value}:
-        session.note("agents get the new value with their next operation; `resource cleanup` retries a failed one")
+        session.note(
+            "agents get the new value with their next operation; `resource cleanup` retries a failed operation"
+        )
     if exposed:
         _report_exposure(session, now, parameter, exposed)
     owner = find_owner(now, parameter.owner)

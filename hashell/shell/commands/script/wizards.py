@@ -74,7 +74,12 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     for name in [name for name in given if name in _IGNORED_PARAMETERS and not wizard.has(name)]:
         del given[name]
     if not wizard.has("install") and is_true(given.pop("install", None)):
-        session.tell(Warned(message=f"{wizard.name} installs no packages", hint="install them on every node"))
+        session.tell(
+            Warned(
+                message=f"the wizard {wizard.name} installs no packages",
+                hint="install the required packages on every node yourself",
+            )
+        )
     if not wizard.has("dry_run") and is_true(given.pop("dry_run", None)):
         commit = False
     if commit and session.terminal:
@@ -114,7 +119,7 @@ def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: 
     if not commit:
         return ExitCode.OK
     if not session.ask("Do you want to commit this?", default=True):
-        session.note("not committed")
+        session.note("the wizard's configuration was not committed")
         return ExitCode.OK
     confirm_commit(session)
     space.commit()

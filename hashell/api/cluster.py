@@ -17,7 +17,7 @@ from hashell.api.results import Configuration, Event, Explanation, Health, Plan,
 from hashell.authoring.desired.edited_text import compute_revision, render_editable
 from hashell.authoring.workspace import Workspace
 from hashell.client.cluster_source import FileSource, Source, find_source
-from hashell.client.diagnostics import ChangeImpossible
+from hashell.client.diagnostics import ChangeImpossible, failed
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.diagnostics import HashellError
@@ -160,7 +160,7 @@ class Cluster:
 
     def plan_edit(self, text: str, revision: str) -> Plan:
         """Return the effects that `edit` would have."""
-        return propose(self._begin(), TextRequest({"": text}, revision)).plan
+        return propose(self._begin(), TextRequest({"": _require_string(text)}, revision)).plan
 
     def edit(
         self, text: str, revision: str, *, allow: Collection[str] = (), expect: str = "", wait: float = 0
@@ -169,7 +169,7 @@ class Cluster:
 
         Omitted objects are deleted as with `prune`, and masked secrets keep their values.
         """
-        return self._converge("edit", TextRequest({"": text}, revision), allow, expect, wait)
+        return self._converge("edit", TextRequest({"": _require_string(text)}, revision), allow, expect, wait)
 
     def _converge(self, purpose: str, request: TextRequest, allow: Collection[str], expect: str, wait: float) -> Result:
         with self._caller.changing(purpose):
@@ -221,4 +221,17 @@ class Cluster:
 
 def _build_request(text: Text, prune: bool, secrets: FilePath | None, force: bool) -> TextRequest:
     directory = None if secrets is None else Path(os.path.expanduser(secrets))
-    return TextRequest({"": text} if isinstance(text, str) else text, prune=prune, secrets=directory, force=force)
+    given = text if isinstance(text, Mapping) else {"": text}
+    files = {name: _require_string(content) for name, content in given.items()}
+    return TextRequest(files, prune=prune, secrets=directory, force=force)
+
+
+def _require_string(text: object) -> str:
+    """Return configuration text unchanged, or raise HashellError if it is not a string."""
+    if not isinstance(text, str):
+        raise failed(
+            f"the configuration text must be a string, not {type(text).__name__}",
+            "to use a file, pass its content: Path(name).read_text()",
+            reason="invalid-value",
+        )
+    return text

@@ -55,3 +55,15 @@ def test_a_concurrent_edit_conflicts_but_a_promotion_score_does_not(site: api.Cl
     with pytest.raises(api.HashellError) as error:
         site.edit(shown.text, shown.revision)
     assert error.value.exit_code == 103
+
+
+@pytest.mark.parametrize("method", ["plan", "apply", "plan_edit", "edit"])
+@pytest.mark.parametrize("text", [Path("web.crm"), b"property batch-limit=5", None, [], {"web.crm": Path("web.crm")}])
+def test_text_that_is_not_a_string_is_rejected(site: api.Cluster, method: str, text: object) -> None:
+    before = site.configuration()
+    revision = [before.revision] if "edit" in method else []
+    with pytest.raises(api.HashellError) as caught:
+        getattr(site, method)(text, *revision)
+    (message,) = api.messages_of(caught.value)
+    assert message.reason == "invalid-value" and "read_text" in message.remedy
+    assert site.configuration() == before

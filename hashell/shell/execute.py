@@ -26,6 +26,7 @@ from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownComman
 from hashell.shell.hints import find_at_other_levels
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
 from hashell.shell.output import format_table
+from hashell.shell.programs import format_program_help
 from hashell.shell.session import Session
 
 HELP = ("help", "?", "-h", "--help", "ls")
@@ -437,7 +438,8 @@ def level_help(level: Level) -> str:
     lines += format_table((name, level.summary_of(name)) for name in level.children())
     if level.name != "hashell":
         return "\n".join([*lines, "", "At every level: help ls cd up quit"])
-    return "\n".join([*lines, "", "At every level: help ls cd quit", "Topics such as Fencing and Remote: help topics"])
+    lines += ["", "From your login shell: hashell serve (HTTP API), hashell exporter (metrics)"]
+    return "\n".join([*lines, "At every level: help ls cd quit", "Topics such as Fencing and Remote: help topics"])
 
 
 def show_help(session: Session, topic: list[str]) -> None:
@@ -452,7 +454,8 @@ def show_help(session: Session, topic: list[str]) -> None:
         if isinstance(found, Level):
             session.output.print_wrapped(level_help(found))
             return
-    text = _topic_text(session, " ".join(topic)) or _find_help_at_any_level(session.root, topic)
+    text = format_program_help(topic) or _topic_text(session, " ".join(topic))
+    text = text or _find_help_at_any_level(session.root, topic)
     if not text:
         raise HashellError(UnknownCommand(level="help", word=" ".join(topic), known=tuple(session.level.children())))
     session.output.print_wrapped(text)

@@ -24,3 +24,18 @@ def run_program(name: str, arguments: list[str]) -> int:
         print(f"error: {name} is not part of this installation ({error})", file=sys.stderr)
         return 5
     return int(program(arguments) or 0)
+
+
+def format_program_help(words: list[str]) -> str:
+    """Return the `--help` text of a program outside the command table, such as `serve token`, or "" if unknown."""
+    if words[:1] == ["serve"]:
+        from hashell.server import options
+
+        parsers = [options.build_parser(), *options.build_token_parsers()]
+    elif words[:1] == ["exporter"]:
+        from hashell.exporter.main import build_parser
+
+        parsers = [build_parser()]
+    else:
+        return ""
+    return next((parser.format_help().rstrip() for parser in parsers if parser.prog.split()[1:] == words), "")

@@ -184,3 +184,18 @@ def test_the_version_names_a_known_build(
 ) -> None:
     monkeypatch.setattr("hashell.buildinfo.read_revision", lambda: revision)
     assert hashell("--version").out.splitlines()[1:] == further
+
+
+@pytest.mark.parametrize("program", [*sorted(PROGRAMS), "serve token", "serve token create"])
+def test_help_describes_every_program(hashell: Hashell, program: str) -> None:
+    result = hashell("help", *program.split())
+    assert result.code == 0 and result.out.startswith((f"{program}: ", f"usage: hashell {program} [-h]"))
+
+
+def test_help_rejects_an_unknown_subcommand_of_a_program(hashell: Hashell) -> None:
+    result = hashell("help", "serve", "bogus")
+    assert result.code != 0 and "no such command" in result.err
+
+
+def test_the_top_level_help_names_every_program(hashell: Hashell) -> None:
+    assert set(PROGRAMS) <= set(hashell("help").out.split())

@@ -12,6 +12,7 @@ from typing import Any, Protocol
 
 from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
+from hashell.stack.membership import early_hold
 from hashell.stack.membership.cfg.core import Cfg
 from hashell.stack.membership.cmap.core import Cmap
 from hashell.stack.membership.cpg.core import Cpg
@@ -108,6 +109,7 @@ class RingNode:
         self._trans: tuple[int, ...] = ()  # members carried over from the last ring reported to the services
         self.told_silence = 0.0
         self._brisk = False
+        self._early_holders: set[int] = set()  # members that have announced support in the current ring
         self._token = 0.0
         self._silent_until = 0.0
         self.parted = 0.0  # arrival time of the previous ring's last token
@@ -302,6 +304,8 @@ class RingNode:
 
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
         self._park_unsent()
+        self._early_holders.clear()
+        self.totem.is_early_hold_agreed = False
         self._out.append(SyncState(True))
         self._untold = members, ring
         if self._is_merged_majority(members):
@@ -377,6 +381,8 @@ class RingNode:
         self._held_bytes = 0
         for message in held:
             self.packer.put(GROUP_SERVICES, message)
+        if self.config.totem.may_hold_early:
+            self.packer.put(GROUP_SERVICES, early_hold.encode_announcement(self.node_id))
         self._out.append(SyncState(False))
         self.totem.want_token()
 
@@ -399,4 +405,8 @@ class RingNode:
             message = kind.decode(body)
         except CodecError:
             return
-        service.message(nodeid, message)
+        if early_hold.is_announcement(message):
+            self._early_holders.add(nodeid)
+            self.totem.is_early_hold_agreed = self._early_holders.issuperset(self.totem.memb_list)
+        else:
+            service.message(nodeid, message)

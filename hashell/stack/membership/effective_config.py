@@ -171,6 +171,7 @@ def totem_config(conf: Conf, node_id: int, members: tuple[int, ...]) -> TotemCon
         merge=v["merge"] / 1000,
         fail_recv_const=v["fail_recv_const"],
         seqno_unchanged_const=v["seqno_unchanged_const"],
+        may_hold_early=not conf.has("totem.seqno_unchanged_const"),
         heartbeat_failures_allowed=v["heartbeat_failures_allowed"],
         max_network_delay=v["max_network_delay"] / 1000,
         window_size=v["window_size"],

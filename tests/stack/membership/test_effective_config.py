@@ -133,3 +133,9 @@ def test_numbers_at_their_extremes_are_taken_or_refused_with_words(value: int) -
                 assert facts(changed(line, f"{line}\n{key}: {value}")).keys
             except HashellError as error:
                 assert error.diagnostics[0].text() and error.diagnostics[0].remedy(), key
+
+
+def test_an_explicit_idle_rotation_count_disables_the_early_hold() -> None:
+    assert facts().config.totem.may_hold_early
+    explicit = GOOD.replace("    token: 1000", "    token: 1000\n    seqno_unchanged_const: 30")
+    assert not facts(explicit).config.totem.may_hold_early

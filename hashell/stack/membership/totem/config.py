@@ -41,6 +41,7 @@ class TotemConfig:
     merge: float = 0.2
     fail_recv_const: int = 2500
     seqno_unchanged_const: int = 30
+    may_hold_early: bool = False  #: whether the members may agree on fewer rotations than `seqno_unchanged_const`
     heartbeat_failures_allowed: int = 0
     max_network_delay: float = 0.05
     window_size: int = 50
@@ -115,6 +116,7 @@ class TotemConfig:
             token=token,
             token_retransmit=min(self.token_retransmit, token / _TRIES),
             seqno_unchanged_const=min(self.seqno_unchanged_const, _LEASE_IDLE_ROTATIONS),
+            may_hold_early=False,
             join=min(self.join, shorter / _JOINS),
             shorter_patience=shorter,
         )

@@ -205,6 +205,8 @@ class Ordering(RingState):
         if self.config.cancel_token_hold_on_retransmit and held and (token.rtr or resent):
             held = self.token_held = False
         sent = self._send_queued(token, allowed)
+        if sent and self._holds_early():  # more frames may be queued, and no hold cancel would follow for them
+            held = self.token_held = False
         token.fcc = (token.fcc + resent + sent - self.trc) & MASK
         token.backlog = (token.backlog + self.cbl - self.pbl) & MASK
         self.trc = resent + sent
@@ -264,12 +266,20 @@ class Ordering(RingState):
             self.seq_unchanged = 0
         self.last_seq = token.seq
         limit = self.config.seqno_unchanged_const
-        if self._is_rep():
+        if self._holds_early():
+            if self._is_rep():
+                self.token_held = self.seq_unchanged > (IDLE if token.aru == token.seq else limit)
+            else:  # one rotation ahead, because a late hold cancel resets only this node's count
+                self.token_held = self.seq_unchanged >= IDLE - 1
+        elif self._is_rep():
             if token.aru != token.seq:  # a member lacks a message, and needs the token to request it
                 limit = max(limit, self.config.miss_count_const + RETRANSMIT_ROTATIONS)
             self.token_held = self.seq_unchanged > limit
         else:
             self.token_held = self.seq_unchanged >= limit
+
+    def _holds_early(self) -> bool:
+        return self.is_early_hold_agreed and self.config.may_hold_early
 
     def _flow_allowed(self, token: OrfToken) -> int:
         window = self.config.window_size

@@ -167,6 +167,7 @@ class RingState:
         self.last_aru = 0
         self.last_seq = 0
         self.seq_unchanged = 0
+        self.is_early_hold_agreed = False  #: by all members of the current ring
         self.received_flg = 1
         self.trc = self.pbl = self.cbl = 0
         self.token_discard = False

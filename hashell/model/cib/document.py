@@ -164,15 +164,12 @@ def move_to_new_document(element: etree._Element) -> etree._Element:
 
 def shallow_copy(element: etree._Element) -> etree._Element:
     """Return a copy of an element with its attributes but no children."""
-    copy = etree.Element(element.tag)
-    for name, value in attributes(element).items():
-        copy.set(name, value)
-    return copy
+    return etree.Element(element.tag, attributes(element))
 
 
 def attributes(element: etree._Element) -> dict[str, str]:
     """Return an element's attributes as a dictionary in document order."""
-    return {str(name): str(value) for name, value in element.items()}
+    return dict(element.items())  # type: ignore[arg-type]  # the stubs allow bytes, which lxml never returns
 
 
 _HAS_TEXT = etree.XPath("boolean(.//text())")

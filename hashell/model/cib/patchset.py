@@ -232,8 +232,10 @@ def compare_attributes(old: etree._Element, new: etree._Element, path: str) -> l
     if before == after and list(before) == list(after):
         return []
     names, old_names = list(after), list(before)
-    match = [old_names.index(name) if before.get(name) == value else None for name, value in after.items()]
-    moved = _find_moved(_Ranks([True] * len(old_names)), _Ranks([True] * len(names)), match)
+    moved: dict[int, None] = {}
+    if names[: len(old_names)] != old_names:
+        match = [old_names.index(name) if before.get(name) == value else None for name, value in after.items()]
+        moved = _find_moved(_Ranks([True] * len(old_names)), _Ranks([True] * len(names)), match)
     entries: list[tuple[str, str | None]] = [
         (name, value)
         for index, (name, value) in enumerate(after.items())
@@ -248,9 +250,7 @@ def compare_attributes(old: etree._Element, new: etree._Element, path: str) -> l
         attr = etree.SubElement(listing, "change-attr", name=name, operation="unset" if value_ is None else "set")
         if value_ is not None:
             attr.set("value", value_)
-    result = etree.SubElement(etree.SubElement(change, "change-result"), new.tag)
-    for name, value in after.items():
-        result.set(name, value)
+    etree.SubElement(etree.SubElement(change, "change-result"), new.tag, after)
     return [change]
 
 
@@ -290,7 +290,7 @@ def _side(patch: etree._Element, tag: str, default: CibVersion) -> CibVersion:
     side = patch.find(f"version/{tag}")
     if side is None:
         return default
-    return CibVersion(*(counter(side, name) for name in COUNTERS))
+    return CibVersion.of(side)
 
 
 def apply(cib: etree._Element, patch: etree._Element, *, check: bool = True) -> int:
@@ -336,9 +336,7 @@ def _apply_one(
         result = change.find("change-result")
         if result is None or not len(result):
             return DIFF_FAILED
-        target.attrib.clear()
-        for name, value in attributes(result[0]).items():
-            target.set(name, value)
+        _replace_attributes(target, attributes(result[0]))
     elif parent is None:
         return DIFF_FAILED
     elif operation == "delete":
@@ -351,6 +349,17 @@ def _apply_one(
     return 0
 
 
+def _replace_attributes(element: etree._Element, wanted: dict[str, str]) -> None:
+    """Give an element exactly these attributes in this order, writing only those that differ."""
+    present = attributes(element)
+    if list(present) != list(wanted):
+        element.attrib.clear()
+        present = {}
+    for name, value in wanted.items():
+        if present.get(name) != value:
+            element.set(name, value)
+
+
 def find_path(cib: etree._Element, path: str, position: int | None = None) -> etree._Element | None:
     """Return the element at a patchset path, or None. `position` selects a comment among its siblings."""
     node: etree._Element | None = None
@@ -360,12 +369,12 @@ def find_path(cib: etree._Element, path: str, position: int | None = None) -> et
             return None
         end = step.end()
         name, ident = step.groups()
-        siblings = [cib] if node is None else list(node) if name == "comment" else list(node.iterchildren(name))
+        siblings = [cib] if node is None else list(node) if name == "comment" else node.iterchildren(name)
         if name == "comment" and end == len(path):
-            chosen = siblings[position : position + 1] if position is not None and position >= 0 else siblings
+            chosen = list(siblings)[position : position + 1] if position is not None and position >= 0 else siblings
             node = next((child for child in chosen if isinstance(child, etree._Comment)), None)
         else:
-            node = next((c for c in siblings if c.tag == name and (ident is None or c.get("id") == ident)), None)
+            node = next((c for c in siblings if (ident is None or c.get("id") == ident) and c.tag == name), None)
         if node is None:
             return None
     return node if end == len(path) and end else None

@@ -26,7 +26,7 @@ class CibVersion(NamedTuple):
     @classmethod
     def of(cls, element: etree._Element) -> CibVersion:
         """Read the version of a `<cib>`, `<source>` or `<target>` element. A missing or invalid counter is 0."""
-        return cls(*(counter(element, name) for name in COUNTERS))
+        return cls(counter(element, "admin_epoch"), counter(element, "epoch"), counter(element, "num_updates"))
 
 
 def counter(element: etree._Element, name: str, default: int = 0) -> int:

@@ -32,11 +32,11 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestC
         return None
     if request.is_update or request.options & CallOption.DRYRUN:
         return None
+    if request.op == "cib_modify" and (outcome := _modify_single_path(cib, status, request)) is not None:
+        return outcome
     parts = _parts(request)
     if parts is None or any(_scopes(cib, status, part) is None for part in parts):
         return None
-    if request.op == "cib_modify" and (outcome := _modify_single_path(cib, status, request)) is not None:
-        return outcome
     work = _StatusUpdate(cib, status)
     for part in parts:
         rc = work.carry_out(part)
@@ -90,9 +90,9 @@ class _PathUpdate:
 
     def change(self, target: etree._Element, data: etree._Element) -> None:
         wanted = attributes(data)
-        if any(target.get(name) != value for name, value in wanted.items()):
+        if differing := [(name, value) for name, value in wanted.items() if target.get(name) != value]:
             self._changed.append((shallow_copy(target), target))
-            for name, value in wanted.items():
+            for name, value in differing:
                 target.set(name, value)
 
     def add(self, parent: etree._Element, data: etree._Element) -> None:

@@ -14,9 +14,11 @@ from lxml import etree
 
 from hashell.model.cib.document import empty_cib
 from hashell.settings import NodeSettings
+from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.schedulerd import daemon as daemon_module
 from hashell.stack.schedulerd.daemon import SchedulerDaemon
 from hashell.stack.schedulerd.saved_inputs import InputStore
+from hashell.stack.wire.pacemaker import frame
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from tests.patience import DEADLINE
 
@@ -25,6 +27,7 @@ class Asker:
     """A controller's connection that collects the answers."""
 
     def __init__(self, settings: NodeSettings) -> None:
+        self.settings = settings
         self.answers: asyncio.Queue[etree._Element] = asyncio.Queue()
         self.client = PacemakerClient(settings, "pengine", on_event=self.answers.put_nowait)
 
@@ -269,3 +272,31 @@ async def test_a_senseless_series_maximum_stops_nothing(asker: Asker, value: str
     await asker.ask(cib)
     answer = await asker.answer()
     assert answer.find("crm_xml/transition_graph") is not None and answer.get("crm-tgraph-in")
+
+
+async def test_the_controller_receives_a_large_graph_uncompressed(
+    asker: Asker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delattr(frame, "bz2")
+    value = "x" * 1_000_000
+    cib = some_cib()
+    etree.SubElement(
+        cib.find("status"),
+        "node_state",
+        id="1",
+        uname="n1",
+        in_ccm="true",
+        crmd="online",
+        join="member",
+        expected="member",
+    )
+    resource = etree.SubElement(
+        cib.find("configuration/resources"), "primitive", {"class": "stonith"}, id="F", type="x"
+    )
+    etree.SubElement(etree.SubElement(resource, "instance_attributes", id="i"), "nvpair", id="p", name="p", value=value)
+    graphs: asyncio.Queue[etree._Element | None] = asyncio.Queue()
+    connection = SchedulerConnection(asker.settings, lambda _reference, graph, _input: graphs.put_nowait(graph))
+    connection.invoke("pe_calc-1", cib, "3.20.0")
+    graph = await asyncio.wait_for(graphs.get(), DEADLINE)
+    await connection.close()
+    assert set(graph.xpath(".//attributes/@p")) == {value}

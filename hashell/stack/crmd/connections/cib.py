@@ -36,7 +36,7 @@ class CibConnection:
         self._on_reply = on_reply
         self._on_change = on_change
         self._on_left = on_left
-        self._ipc = PacemakerClient(settings, "cib_rw", on_event=self._event, on_lost=on_lost)
+        self._ipc = PacemakerClient(settings, "cib_rw", on_event=self._event, on_lost=on_lost, is_sibling=True)
 
     async def connect(self, wait: float) -> None:
         """Register and subscribe to changes. Raises IpcError, TimeoutError."""

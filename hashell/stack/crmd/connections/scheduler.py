@@ -57,7 +57,11 @@ class SchedulerConnection:
         try:
             if self._ipc is None or not self._ipc.connected:
                 self._ipc = PacemakerClient(
-                    self._settings, "pengine", on_event=self._event, on_lost=self._fail_pending_requests
+                    self._settings,
+                    "pengine",
+                    on_event=self._event,
+                    on_lost=self._fail_pending_requests,
+                    is_sibling=True,
                 )
                 await self._ipc.connect(self._patience)
             self._ipc.send(message)

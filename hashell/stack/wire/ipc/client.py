@@ -27,6 +27,7 @@ _FIRST_POLL_SECONDS = 0.0005
 _LAST_POLL_SECONDS = 0.01
 _CONNECT_RETRY_SECONDS = 0.1
 # Messages read before yielding to the event loop. Each may take milliseconds, which delays timers.
+_PEEK_SIZE = socket.MSG_PEEK | socket.MSG_TRUNC
 _BURST = 10
 # Events still read after the server has disconnected.
 _FINAL_EVENTS = 100
@@ -415,7 +416,9 @@ class IpcClient:
 
     def _receive(self, sock: socket.socket) -> bytes | None:
         try:
-            message, ancillary, _flags, _address = sock.recvmsg(self.max_message, CREDENTIALS_SPACE)
+            # Ask for the size first: a buffer of the maximum size would be mapped and unmapped for every call.
+            size = min(sock.recv_into(bytearray(1), 1, _PEEK_SIZE), self.max_message)
+            message, ancillary, _flags, _address = sock.recvmsg(size, CREDENTIALS_SPACE)
         except BlockingIOError:
             return None
         except OSError:

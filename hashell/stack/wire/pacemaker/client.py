@@ -35,6 +35,9 @@ class PacemakerClient:
     """An IPC connection to one Pacemaker service, whether hashell or Pacemaker serves it.
 
     `on_event(element)` receives every event, and `on_lost()` is called once if the server disconnects.
+
+    `is_sibling` means that a hashell server was forked by the same supervisor, and so is of this release. Long messages
+    are then split instead of compressed, which is much cheaper.
     """
 
     def __init__(
@@ -44,8 +47,10 @@ class PacemakerClient:
         *,
         on_event: Callable[[etree._Element], None] | None = None,
         on_lost: Callable[[], None] | None = None,
+        is_sibling: bool = False,
     ) -> None:
         self.service = service
+        self._is_sibling = is_sibling
         self._on_event = on_event
         self._on_lost = on_lost
         self._settings = settings
@@ -73,7 +78,7 @@ class PacemakerClient:
         self._events.clear()
         await self._ipc.connect(wait, patience)
         if self._ipc.server_is_hashell:
-            self._format = Format.LEGACY  # every release of hashell accepts it
+            self._format = Format.MULTIPART if self._is_sibling else Format.LEGACY  # every release accepts LEGACY
             return
         try:
             async with asyncio.timeout(_REQUEST_SECONDS if patience is None else patience):

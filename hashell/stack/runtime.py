@@ -21,12 +21,15 @@ from typing import Any
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import journal
+from hashell.stack.heap import IdleTrimmer
 from hashell.stack.internal_errors import BLAMED, blocklist_keys
 from hashell.stack.log_file import LineFormatter, LogFile
 from hashell.stack.repeat_filter import RepeatFilter
 
 NOTICE = 25
 _FILES = 65536
+# Daemons that parse whole CIBs. The others stay small, and the membership daemon must not pause for a collection.
+_TRIMMED = ("cib", "crmd", "schedulerd", "stonithd")
 _THREADS = 4
 _THREADS_AGAIN_SECONDS = 1.0
 # asyncio messages that are not fatal. Unretrieved exceptions come from abandoned connections, for instance; a core's
@@ -133,6 +136,8 @@ def run_daemon(
         loop.set_default_executor(threads)
         for number in (signal.SIGTERM, signal.SIGINT):
             loop.add_signal_handler(number, stop.set)
+        if name in _TRIMMED:
+            IdleTrimmer().run_periodically()
         return await main(settings, stop)
 
     threads = start_worker_pool()

@@ -6,10 +6,11 @@ in each daemon, and slows its start.
 
 from __future__ import annotations
 
-import ctypes
 import gc
 import importlib
 from collections.abc import Iterable
+
+from hashell.stack.heap import release_unused_memory
 
 
 def import_daemons(modules: Iterable[str]) -> None:
@@ -20,8 +21,5 @@ def import_daemons(modules: Iterable[str]) -> None:
 
 def freeze_heap() -> None:
     """Release unused memory and freeze all live objects, so that garbage collection leaves shared pages clean."""
-    gc.collect()
-    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
-    if trim is not None:
-        trim(0)
+    release_unused_memory()
     gc.freeze()

@@ -228,7 +228,10 @@ async def test_a_scheduler_that_is_away_answers_nothing_but_is_not_waited_for(se
     await link.close()
 
 
-async def test_a_request_that_is_too_long_for_the_scheduler_leaves_no_connection_behind(settings: NodeSettings) -> None:
+async def test_a_request_that_is_too_long_for_the_scheduler_leaves_no_connection_behind(
+    settings: NodeSettings, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hashell.stack.wire.pacemaker.multipart.PART_SIZE", 1 << 30)  # prevents splitting
     server = await serve(settings, "pengine", lambda _client, _request: None)
     replies: list[tuple[str, bool]] = []
     link = SchedulerConnection(settings, lambda ref, graph, _file: replies.append((ref, graph is not None)))

@@ -22,7 +22,7 @@ _OFF = 2
 
 def _parse(argv: list[str]) -> argparse.Namespace:
     common = argparse.ArgumentParser(add_help=False)
-    common.add_argument("--base", type=Path, metavar="FOLDER", default=None, help="directory of the cluster")
+    common.add_argument("--base", type=Path, metavar="FOLDER", default=None, help="the directory with the embedded cluster's files")
     parser = argparse.ArgumentParser(
         prog="python -m hashell.stack.embedded", description="Control the nodes of an embedded cluster."
     )
@@ -31,13 +31,13 @@ def _parse(argv: list[str]) -> argparse.Namespace:
     for verb, what in (
         ("on", "start a node"),
         ("off", "kill a node"),
-        ("kill-node", "the same as off"),
+        ("kill-node", "kill a node (alias of off)"),
         ("reboot", "kill a node and start it again"),
     ):
         verbs.add_parser(verb, parents=[common], help=what).add_argument("node")
     status = verbs.add_parser("status", parents=[common], help="show whether a node is on (exit code 0) or off (2)")
     status.add_argument("node", nargs="?")
-    start = verbs.add_parser("start", parents=[common], help="start a cluster")
+    start = verbs.add_parser("start", parents=[common], help="start the embedded cluster")
     start.add_argument("--nodes", type=int, default=None)
     verbs.add_parser("stop", parents=[common], help="stop the cluster gracefully")
     return parser.parse_args(argv)

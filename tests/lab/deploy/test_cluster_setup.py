@@ -78,4 +78,4 @@ def test_an_open_ring_is_made_on_demand_and_named(lab: None) -> None:
     health = made.run("hashell", "cluster", "health").stdout
     assert "PROBLEM cluster traffic is UNAUTHENTICATED" in health and "help Encryption" in health
     refused = made.run("hashell", "corosync", "link", "add", f"node2={NET}.2")
-    assert refused.returncode == 1 and "has one link" in refused.stderr
+    assert refused.returncode == 1 and "only one link" in refused.stderr

@@ -300,7 +300,7 @@ def test_one_has_never_started(lab: None) -> None:
     with cluster("", sbd=False, started=2) as hosts:
         hosts[0].write("/root/config.crm", CONFIG)
         hosts[0].run("hashell", "configure", "load", "update", "/root/config.crm", check=True)
-        why = "nobody knows whether a watchdog resets node3"
+        why = "it is unknown whether a watchdog resets node3"
         wait_for("the refusal", lambda: why in status(hosts[0]), 60)
         command = "node clearstate node3"
         assert f"make sure that it is off, then `hashell {command}`" in status(hosts[0]) and not holder(hosts[0])

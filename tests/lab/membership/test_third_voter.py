@@ -75,7 +75,7 @@ def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
         assert refused.returncode and f"{holder.name} would be fenced" in refused.stderr, refused.stderr
         other.run("hashell", "node", "maintenance", holder.name, check=True)
         other.run("hashell", "maintenance", "off", check=True)
-        assert f"`hashell node ready {holder.name}` ends that" in other.run("hashell", "status").stdout
+        assert f"`hashell node ready {holder.name}` ends maintenance" in other.run("hashell", "status").stdout
         assert f"{holder.name} would be fenced" in other.run("hashell", "node", "ready", holder.name).stderr
         refused = other.run("hashell", "node", "attribute", holder.name, "delete", "maintenance")
         assert f"{holder.name} would be fenced" in refused.stderr

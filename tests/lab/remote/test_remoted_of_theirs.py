@@ -162,7 +162,7 @@ def test_an_orderly_stop_moves_everything_away_first(cluster: Cluster) -> None:
     wait_for("D elsewhere", lambda: cluster.place("D") in ("node1", "node2"), 120)
     assert not cluster.remote.place(STATE).exists()
     wait_for("the daemon ended", lambda: not cluster.runs(), 120)
-    assert "moving all resources away" in cluster.log()
+    assert "moving all resources off" in cluster.log()
     cluster.start_remote()
     cluster.asked.run("crm_resource", "--cleanup", "-r", "node3")
     cluster.settled()

@@ -184,7 +184,7 @@ class Feed:
 
     async def _check_liveness(self, source: SnapshotSource) -> str:
         heard = time.monotonic()
-        while time.monotonic() - heard < SILENCE_SECONDS:
+        while True:
             try:
                 async with asyncio.timeout(REPLY_TIMEOUT_SECONDS):
                     await source.alive()
@@ -195,7 +195,9 @@ class Feed:
                     self._frozen = False
                     self._on_state("")
             except TimeoutError:
+                # Elapsed time alone proves nothing, because the monitor itself may have been suspended.
+                if self._frozen and time.monotonic() - heard >= SILENCE_SECONDS:
+                    return "the cluster does not answer"
                 self._frozen = True
                 self._on_state("the cluster does not answer")
             await asyncio.sleep(PULSE_SECONDS)
-        return "the cluster does not answer"

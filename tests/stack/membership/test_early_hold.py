@@ -84,8 +84,10 @@ def test_a_long_message_does_not_wait_for_the_hold_timer(legacy: tuple[int, ...]
 
 def test_a_lost_message_is_retransmitted_before_the_token_is_held() -> None:
     ring = Ring()
-    ring.missed = {(2, 3): 1.0}
+    ring.missed = {(1, 3): 1.0, (2, 3): 1.0}
     ring.send(2, b"message")
+    ring.run(0.025)
+    ring.heal()
     ring.run(0.05)
     assert ring.delivered[3] == [b"message"]
 

@@ -26,6 +26,9 @@ from hashell.stack.lrmd.queues import Queues
 from hashell.stack.wire.lrmd import messages
 from hashell.stack.wire.lrmd.messages import DROP_RECURRING, NOTIFY_ORIG_ONLY
 
+# Requests that only the current connection host of a remote node may make.
+_RESOURCE_CHANGES = ("lrmd_rsc_register", "lrmd_rsc_unregister", "lrmd_rsc_exec", "lrmd_rsc_cancel")
+
 
 @dataclass
 class _Client:
@@ -33,6 +36,7 @@ class _Client:
     host: bool = False  # a cluster node connected to this remote node
     privileged: bool = True  # only these get broadcast results, whose parameters may be passwords
     name: str = ""  #: '' until it has registered
+    displaced: bool = False  # a host whose connection another host has taken over
 
 
 @dataclass(frozen=True)
@@ -118,6 +122,10 @@ class Executor:
             return self._sign_on(request)
         if op == "lrmd_check":
             return []
+        if known.displaced and op in _RESOURCE_CHANGES:
+            # A partition can delay a request until long after the new host has probed the resources.
+            text = f"refused {op} from {quote_for_log(known.name)}: another cluster node has taken over the connection"
+            return [LogLine("warning", text), self._reply(request, -messages.EACCES)]
         handler = self._handlers.get(op)
         if handler is None:
             text = f"unknown operation {quote_for_log(op)} from {known.name or known.id}"
@@ -158,11 +166,13 @@ class Executor:
         return effects
 
     def _notify_new_client(self, new: _Client, *, takes_over: bool) -> list[Effect]:
-        """Notify the other clients of a new client.
+        """Notify the other clients of a new client, and mark the hosts that it displaces.
 
         Cluster nodes are notified only of a takeover, because they fence this node on an unexpected notification.
         """
         others = [c for c in self._clients.values() if c.name and c is not new and (takes_over or not c.host)]
+        for other in others:
+            other.displaced |= other.host and new.host
         return [SendEvent(c.id, messages.new_client_notify()) for c in others]
 
     # --- resources

@@ -8,7 +8,7 @@ import sys
 from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.model.operation import OperationResult
+from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.effects import (
     CancelTimer,
@@ -22,6 +22,7 @@ from hashell.stack.effects import (
 )
 from hashell.stack.lrmd.core import Executor
 from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.wire.lrmd import messages
 
 OK = OperationResult(0, ExecStatus.DONE)
 
@@ -408,3 +409,17 @@ def test_monitors_of_fence_devices_run_at_once_when_the_fencer_is_lost_and_can_b
     lost = bench.check(bench.core.fencer_lost(bench.now))
     assert len(runs(lost)) == 1 and len([e for e in lost if isinstance(e, CancelTimer)]) == 2
     assert len(runs(bench.finish(runs(lost)[0][0]))) == 1
+
+
+def test_only_the_newest_connection_host_can_run_operations() -> None:
+    bench = Bench()
+    for host, takes_over in (("former", "true"), ("current", "true"), ("tool", "false")):
+        bench.core.connected(host, host=True)
+        hello = messages.registration(host)
+        hello.set("lrmd_is_ipc_provider", takes_over)
+        bench.ask(compact(hello), host)
+    start = compact(messages.exec_request(Operation("D", "start"), 0))
+    refused = bench.ask(start, "former")
+    assert [each.element.get("lrmd_rc") for each in refused if isinstance(each, ReplyClient)] == [str(-messages.EACCES)]
+    assert not any(isinstance(each, RunAgent) for each in refused)
+    assert any(isinstance(each, RunAgent) for each in bench.ask(start, "current"))

@@ -134,6 +134,7 @@ class Connection:
         self._monitors: dict[int, _Monitor] = {}
         self._may_move = False  #: another cluster node is about to connect
         self.displaced = False  #: another client connected to the node since the last start, outside a migration
+        self.known_starts: frozenset[str] | None = None  #: transition keys of its starts in the CIB when it connected
         self.leaves = False  # the remote node requested shutdown
         self._pause = 0.0  # seconds until the next port check; 0 until a check has failed
         self._former = False  # uses the node's previous address until the resources there have stopped
@@ -371,6 +372,21 @@ class Connection:
         if self.leaves:
             self._look()
         self._end(OcfCode.OK)
+
+    @property
+    def is_established(self) -> bool:
+        """Whether the connection is up, and neither starting, stopping nor migrating."""
+        is_changing = self._current is not None and self._current.operation.action != "monitor"
+        return self.phase is Phase.UP and not self._may_move and not is_changing
+
+    def abandon(self) -> None:
+        """Close a superseded connection without reporting a failure or marking the remote node as offline."""
+        if self.phase is Phase.UP:
+            self.ctx.emit(DisconnectRemote(self.name))
+            self.phase = Phase.DOWN
+            if self._current is not None:
+                self._end(OcfCode.NOT_RUNNING, reason=_INACTIVE)
+            self.forget_monitors()
 
     def taken_over(self) -> None:
         """Handle the notice that another client has connected to the remote node.

@@ -90,6 +90,7 @@ class RemoteNodeManager:
         """Bring a remote node online after its connection resource started on, or migrated to, this node."""
         executor = self._executor(connection.name)
         executor.begin()
+        self._record_known_starts(connection)
         self._released.pop(connection.name.lower(), None)
         self._ask_for_maintenance(connection.name)
         if not connection.is_guest and self.ctx.options.have_watchdog and self.ctx.options.watchdog_timeout:
@@ -272,7 +273,7 @@ class RemoteNodeManager:
     def restore_histories(self, then: Callable[[], None]) -> None:
         """Restore remote nodes' operation history that the CIB lost during a join, then run the callback.
 
-        Disconnected nodes are skipped, because they are probed again on reconnection. Broken connections that another
+        Disconnected nodes are skipped, because they are probed again on reconnection. Connections that another
         cluster node has re-established are forgotten.
         """
 
@@ -306,21 +307,35 @@ class RemoteNodeManager:
                 found.append(connection)
         return found
 
-    def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
-        """Discard the local history of failed remote connections that another cluster node has re-established.
+    def _record_known_starts(self, connection: Connection) -> None:
+        """Read which starts of a new connection's resource the CIB has, so that later ones can be recognized."""
 
-        The scheduler would attribute the failure to the current connection, and fence a healthy remote node. A former
-        host's history also shows the connection as running, so the other one must be newer: either the remote node
-        reported the takeover, or the timestamps say so. `states` maps node ids to `<node_state>` elements.
+        def read(rc: int, found: etree._Element | None) -> None:
+            if rc in (Rc.OK, Rc.ENXIO):
+                connection.known_starts = _find_starts(found) if found is not None else frozenset()
+
+        connection.known_starts = None
+        path = f"/cib/status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(connection.name)}]"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
+
+    def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
+        """Close and forget the remote connections that another cluster node has re-established.
+
+        Such a connection has failed or soon will. The scheduler would attribute that to the current connection, and
+        fence a healthy remote node. `states` maps node ids to `<node_state>` elements.
         """
         others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
-        for connection in self._list_broken_connections():
-            name = connection.name
-            since = 0.0 if connection.displaced else self.ctx.epoch - (self.ctx.now - connection.since)
-            histories = (each for state in others if state is not None for each in state.iter("lrm_resource"))
-            if any(each.get("id") == name and _has_connected_since(each, since) for each in histories):
-                self.ctx.log("notice", f"discarding the failure of connection {name}: another node has reconnected")
+        candidates = {each.name: each for each in self._list_broken_connections()}
+        candidates |= {each.name: each for each in self.connections.values() if each.is_established}
+        for history in (each for state in others if state is not None for each in state.iter("lrm_resource")):
+            name = history.get("id", "")
+            if name in candidates and _supersedes(history, candidates[name]):
+                self.ctx.log("notice", f"discarding the connection to {name}: another node has reconnected")
+                if name in self._own.state.resources:
+                    self._own.stop_monitoring(name)
                 self._own.state.forget(name)
+                self.executors.pop(name.lower(), None)  # its pending operations must not be recorded as failed
+                candidates.pop(name).abandon()
 
     def _delete(self, name: str, what: str) -> None:
         path = f"//node_state[@uname={xpath_literal(name)}]/{what}"
@@ -424,8 +439,17 @@ class RemoteNodeManager:
             connection.timer(what)
 
 
-def _has_connected_since(history: etree._Element, epoch: float) -> bool:
-    """Return whether an `<lrm_resource>` shows a healthy connection that was started after the time `epoch`."""
-    starts = (entry for entry in history if entry.get("operation") in ("start", "migrate_from"))
-    is_newer = any(integer_of(entry, "last-rc-change") > epoch for entry in starts)
-    return is_newer and was_active(history) and not has_failed(history)
+def _find_starts(history: etree._Element) -> frozenset[str]:
+    """Return the transition keys of the starts and incoming migrations below an element."""
+    starts = (entry for entry in history.iter("lrm_rsc_op") if entry.get("operation") in ("start", "migrate_from"))
+    return frozenset(entry.get("transition-key", "") for entry in starts)
+
+
+def _supersedes(history: etree._Element, connection: Connection) -> bool:
+    """Return whether another node's `<lrm_resource>` shows a healthy connection that is newer than the local one.
+
+    A former host's history also shows the connection as running. A start is newer if the remote node reported a
+    takeover, or if the CIB lacked it when this node connected. Timestamps would depend on the nodes' clocks.
+    """
+    known = frozenset() if connection.displaced else connection.known_starts
+    return known is not None and bool(_find_starts(history) - known) and was_active(history) and not has_failed(history)

@@ -158,3 +158,25 @@ def test_the_history_of_a_former_host_does_not_hide_the_failure_of_the_current_c
     world.crash(next(number for number in (2, 3) if number != current.node_id))
     world.run(10)
     assert "r1_last_failure_0" in records(world, current.name, "r1")
+
+
+@pytest.mark.parametrize("clock_shift", [0.0, 3600.0])
+@pytest.mark.parametrize("connection", [CONNECTION, WITHOUT_MONITOR], ids=["monitored", "unmonitored"])
+def test_a_returning_host_closes_a_superseded_connection_before_it_fails(connection: str, clock_shift: float) -> None:
+    world, remote = cluster(connection=connection)
+    world.fence_time = 1000.0
+    former = world.freeze(1)
+    former.machine.clock_shift = clock_shift
+    world.run_until(lambda: len(remote.links) == 2, 30)
+    world.run(1)
+    number = remote.links["n1"]
+    former.sent.clear()
+    world.thaw(former)
+    for _ in range(10_000):
+        world.run(0.001)
+        if any(message.get("crm_task") == "join_confirm" for _, message in former.sent):
+            break
+    former.do(lambda core: core.remote_lost("r1", number, "", world.now))
+    world.run(10)
+    assert not any("r1" in host.fencing for host in world.hosts.values())
+    assert world.settled() and len(remote.links) == 1 and "d_stop_0" not in remote.operations

@@ -36,7 +36,7 @@ from tests.simulation.ledger import Ledger
 from tests.simulation.network import RingNetwork, converged
 from tests.simulation.node import Node
 from tests.simulation.power import Power
-from tests.simulation.remotes import RemoteMachines
+from tests.simulation.remote_node import RemoteNode
 
 SLOW = 0.3
 #: One cluster of so many passes its token on as often as the product. In the others an idle ring does not hurry for
@@ -48,10 +48,11 @@ _HOLDS = 9  #: in a token timeout: whoever passes a token on tries again after a
 
 @dataclass(frozen=True)
 class Layout:
-    """The numbers of nodes and of voters, which run only Totem and never fail. Two nodes alone use `two_node`."""
+    """The numbers of nodes and of voters, which run only the membership daemon. Two votes use `two_node`."""
 
     nodes: int
     voters: int = 0
+    has_remote: bool = False
 
 
 class Configurations:
@@ -110,26 +111,29 @@ class Cluster:
         drift: float = 0.0,
         verbose: bool = False,
         voters: int = 0,
+        has_remote: bool = False,
     ) -> None:
         self.seed, self.verbose = seed, verbose
         self.token_ms = 1000 if seed % 3 else 300  #: what corosync.conf says now
         self._true_pace = not seed % _TRUE_PACE
         members = tuple(range(1, size + 1))
-        self.voters = tuple(range(size + 1, size + voters + 1))
-        self.net = ClusterNetwork(seed, members + self.voters, self._config, on_effect=self._ring_effect)
+        voter_ids = tuple(range(size + 1, size + voters + 1))
+        self.net = ClusterNetwork(seed, members + voter_ids, self._config, on_effect=self._ring_effect)
         self.net.check = False
         self.random: random.Random = self.net.random
         self._numbers = itertools.count(1)
-        self.nodes: dict[int, Node] = {}
-        for n in members:
+        self.hosts: dict[int, Node] = {}  #: nodes and voters
+        for n in self.net.members:
             rate = 1.0 + self.random.uniform(-drift, drift)
             self.net.hosts[n].rate = rate
-            self.nodes[n] = Node(self, n, rate)
+            self.hosts[n] = Node(self, n, rate, is_voter=n in voter_ids)
+        self.nodes = {n: self.hosts[n] for n in members}
+        self.voters = {n: self.hosts[n] for n in voter_ids}
         self.power = Power(self)
         self.judge = Judge(self, covered)
         self.configurations = Configurations()
         self.ledger = Ledger(self)
-        self.remotes = RemoteMachines(self)
+        self.remote = RemoteNode(self) if has_remote else None
         self.copies = Copies()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.log: list[str] = []
@@ -137,8 +141,6 @@ class Cluster:
         self.changes = 0  #: by users, each with its number
         self.kept = 0  #: the last change of the CIB that must not be lost any more
         self.net.after = self._after_packet
-        for voter in self.voters:
-            self.net.start(voter)
 
     def _config(self, node_id: int) -> RingConfig:
         """What corosync.conf says: a flat token, as in new clusters, and a token that soon rests when all is quiet."""
@@ -182,7 +184,7 @@ class Cluster:
     # -- the ring --------------------------------------------------------------------------------------------
 
     def _ring_daemon(self, node_id: int) -> RingProcess | None:
-        found = self.nodes[node_id].processes.get(RingProcess.name) if node_id in self.nodes else None
+        found = self.hosts[node_id].processes.get(RingProcess.name)
         return found if isinstance(found, RingProcess) else None
 
     def _after_packet(self, node_id: int) -> None:
@@ -190,14 +192,14 @@ class Cluster:
             daemon.after_packet()
 
     def _ring_effect(self, node_id: int, effect: Effect) -> None:
-        if isinstance(effect, LogLine) or node_id in self.voters:
+        if isinstance(effect, LogLine):
             return
         if daemon := self._ring_daemon(node_id):
             daemon.effect(effect)
         if isinstance(effect, ReloadConfig):
             self.at(0.001, lambda: self._reload(node_id))
             return
-        if not isinstance(effect, DeliverCpg | CpgConfchg | QuorumChanged):
+        if not isinstance(effect, DeliverCpg | CpgConfchg | QuorumChanged) or node_id in self.voters:
             return
         if isinstance(effect, QuorumChanged) and effect.quorate:
             self.judge.membership(self.nodes[node_id], tuple(n for n in effect.members if n in self.nodes))
@@ -211,7 +213,7 @@ class Cluster:
                 link.delivered(effect) if isinstance(effect, DeliverCpg) else link.changed(effect)
 
     def _reload(self, node_id: int) -> None:
-        if self.nodes[node_id].ring_is_up:
+        if self.hosts[node_id].ring_is_up:
             config = self._config(node_id)
             self.net.do(node_id, lambda ring: ring.call(lambda: ring.reconfigure(config)))
 
@@ -240,6 +242,7 @@ class Cluster:
         """Send a request over a connection of its own: replies may come in any order."""
         manager, name = self.nodes[node_id].processes.get("cib"), f"user-{self.number()}"
         if manager is not None and manager.ready:
+            self.ledger.record_edit(self.nodes[node_id])
             manager.clients[name] = user
             manager.core.client_opened(name)
             manager.receive("user", lambda: manager.perform(manager.core.client_request(name, 0, command, 0.0)))
@@ -312,7 +315,8 @@ class Cluster:
 
     def holders(self, resource: str) -> list[str]:
         """The nodes on which it may be at work."""
-        return [node.name for node in self.nodes.values() if resource in node.machine.active]
+        remote = [self.remote.name] if self.remote and resource in self.remote.active else []
+        return [node.name for node in self.nodes.values() if resource in node.machine.active] + remote
 
     def cells(self) -> list[list[int]]:
         """The running nodes by cell of the network."""

@@ -13,7 +13,7 @@ from hashell.model.request.apply import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import parse
 from tests.simulation.agreement import disagreement, mark
 from tests.simulation.cluster import Cluster, Layout, Violation
-from tests.simulation.sites import COLD, DATABASE, WARM, Site, pairs
+from tests.simulation.sites import COLD, DATABASE, JOB, REMOTE, WARM, Site, add_remote_node, pairs
 from tests.simulation.stories import Stories
 from tests.simulation.trouble import Trouble
 
@@ -22,17 +22,21 @@ DRIFT = 0.015  #: what a clock gains or loses of a second
 KINDS = 30  #: of clusters: sizes, clocks, tokens
 _GENERATION = 3000  #: seeds after which each kind begins otherwise
 _COLD_ONLY = 28 * _GENERATION  #: seeds that were recorded before there were other sites, and stay what they were
+FIRST_MIXED_SEED = 40 * _GENERATION  #: lower seeds have three to five full nodes, so recorded ones keep their meaning
+PAIR, WITH_VOTER, WITH_REMOTE = Layout(2), Layout(2, voters=1), Layout(3, has_remote=True)
 _PATIENCE = 110.0  #: seconds until all has to be well; an election that waits for the dead takes 120
 
 
-def configuration(members: tuple[int, ...], alone: str, site: Site = COLD) -> tuple[tuple[str, str], ...]:
+def configuration(
+    members: tuple[int, ...], alone: str, site: Site = COLD, *, has_remote: bool = False
+) -> tuple[tuple[str, str], ...]:
     """Section and content: the site, and a fence device.
 
     `alone`: what a part without quorum does. If that goes on (`freeze`), there are no leases.
     """
     options = pairs("options", stonith_enabled="true", dc_deadtime="5s", start_failure_is_fatal="false")
     options += pairs("options", no_quorum_policy=alone)
-    hosts = " ".join(f"n{n}" for n in members)
+    hosts = " ".join(f"n{n}" for n in members) + (f" {REMOTE}" if has_remote else "")
     device = f'<instance_attributes id="power-hosts">{pairs("power", pcmk_host_list=hosts)}</instance_attributes>'
     device = device.replace("pcmk-host-list", "pcmk_host_list")
     power = f'<primitive id="power" class="stonith" type="fence_power">{device}</primitive>'
@@ -50,6 +54,16 @@ def site_of(seed: int) -> Site:
     if seed < _COLD_ONLY:
         return COLD
     return (WARM, DATABASE, COLD)[(seed % KINDS // 3 + seed // _GENERATION) % 3]
+
+
+def choose_layout(seed: int) -> Layout:
+    """Return the layout of a seed. Two nodes, a voter and a remote node each get a tenth of the mixed seeds."""
+    # The factor spreads each layout over the sites, tokens, clocks and quorum policies.
+    tenth = (7 * seed + seed // _GENERATION) % KINDS // 3
+    if seed >= FIRST_MIXED_SEED and tenth < 3:
+        return (PAIR, WITH_VOTER, WITH_REMOTE)[tenth]
+    # Mostly the smallest: the cost of a cluster grows faster than the number of events in it.
+    return Layout(3 + (0, 0, 1, 0, 2)[seed % 5])
 
 
 def origin(seed: int) -> int:
@@ -74,13 +88,22 @@ class ClusterScenario:
     ) -> None:
         self.rounds, self.site = rounds, site or site_of(seed)
         self._last, seed = seed, origin(seed)
-        # Mostly the smallest: what a cluster costs grows faster than what happens in it.
-        layout = layout or Layout(3 + (0, 0, 1, 0, 2)[seed % 5])
+        layout = layout or choose_layout(seed)
+        if layout.has_remote:
+            self.site = add_remote_node(self.site)
         self._alone = "freeze" if seed % 5 == 3 else "stop"
-        covered = self.site.covered if self._alone == "stop" and layout.nodes > 2 else frozenset()
+        covered = self.site.covered if self._alone == "stop" and layout != PAIR else frozenset()
         if drift is None:
             drift = DRIFT if seed % 2 else 0.0
-        self.cluster = Cluster(seed, layout.nodes, voters=layout.voters, covered=covered, drift=drift, verbose=verbose)
+        self.cluster = Cluster(
+            seed,
+            layout.nodes,
+            voters=layout.voters,
+            has_remote=layout.has_remote,
+            covered=covered,
+            drift=drift,
+            verbose=verbose,
+        )
         self.net, self.random = self.cluster.net, self.cluster.random
         self.cluster.judge.copied = frozenset(self.site.cloned)
         self.trouble = Trouble(self.cluster, self.site.single + self.site.cloned)
@@ -126,7 +149,7 @@ class ClusterScenario:
         self.peace()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
-        return configuration(tuple(self.cluster.nodes), self._alone, self.site)
+        return configuration(tuple(self.cluster.nodes), self._alone, self.site, has_remote=bool(self.cluster.remote))
 
     def peace(self) -> None:
         """The trouble is over: soon all nodes are members and all services run, and it stays so."""
@@ -135,8 +158,10 @@ class ClusterScenario:
         began = self.net.now
         thawed = max(node.thaws_at for node in self.cluster.nodes.values())
         while self.net.now < max(began, thawed) + self.stretch * _PATIENCE:
-            for node in self.cluster.nodes.values():
+            for node in self.cluster.hosts.values():
                 node.boot()
+            if self.cluster.remote:
+                self.cluster.remote.boot()
             self.cluster.end_standby()
             self.net.run(1.0)
             self.cluster.check_invariants()
@@ -167,7 +192,10 @@ class ClusterScenario:
             return f"nobody runs {idle}"
         if few := [name for name in self.site.cloned if len(self.cluster.holders(name)) < len(self.cluster.nodes)]:
             return f"not all nodes run {few}"
-        return disagreement(self.cluster, self.site.single + self.site.cloned)
+        resources = self.site.single + self.site.cloned
+        if remote := self.cluster.remote:
+            return remote.amiss() or disagreement(self.cluster, (*resources, JOB))
+        return disagreement(self.cluster, resources)
 
     def _check_order(self) -> None:
         """Any two CIB managers have heard the messages that both heard in the same order."""

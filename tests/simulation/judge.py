@@ -15,6 +15,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from tests.simulation.sites import JOB
+
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
     from tests.simulation.node import Node
@@ -50,6 +52,8 @@ class Judge:
         self.touched.clear()
         self.fencings.clear()
         self.fencings.subtract(self._world.power.overdue())
+        if remote := self._world.remote:
+            remote.calm()
 
     # -- what is told ----------------------------------------------------------------------------------------
 
@@ -59,6 +63,8 @@ class Judge:
             self._world.violated(f"{resource} is started on {node.name}, where it runs")
         if node is self.spared:
             self._world.violated(f"{resource} is started on {node.name}, which is in standby")
+        if remote := self._world.remote:
+            remote.check_exclusive(resource)
         needed = _NEEDS.get(resource, "")
         doing = node.machine.changing.get(needed)
         if doing == "start" or (doing == "stop" and needed in node.machine.filter.stale):
@@ -110,6 +116,8 @@ class Judge:
                 self._world.violated(f"{told_by.name} hears that {node.name} is lost, which has a lease")
 
     def stopping(self, resource: str, node: Node) -> None:
+        if resource == JOB and self._world.remote and self._world.remote.is_disturbed:
+            return  # it moves back to the remote node
         if node.id not in self.touched:
             self._world.violated(f"{resource} is stopped on {node.name}, which has had no trouble")
 

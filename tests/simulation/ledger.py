@@ -23,11 +23,15 @@ class Write:
     xpath: str
     rc: int | None = None
     is_acknowledged: bool = False  #: it succeeded with quorum and without a warning
+    is_alone: bool = False  #: its node was one of two, and answered without the other
 
     def answer(self, element: etree._Element) -> None:
         self.rc = int(element.get("cib_rc", "0"))
         is_quorate = self.node.ring_is_up and self.node.world.net.node(self.node.id).quorate
         self.is_acknowledged = not self.rc and is_quorate and element.get(messages.CAVEAT) is None
+        world = self.node.world
+        if is_quorate and len(world.nodes) == 2:
+            self.is_alone = not world.nodes.keys() <= set(world.net.node(self.node.id).members)
 
     def server_gone(self) -> None:
         """Leave the write unacknowledged."""
@@ -38,6 +42,7 @@ class Ledger:
         self._cluster = cluster
         self._commits: list[Write] = []
         self._tickets: dict[str, Write] = {}
+        self._editors: set[Node] = set()  #: the nodes that were sent changes since the last check
 
     def commit(self, node: Node) -> Write:
         """Add a cluster property that no other write touches."""
@@ -71,4 +76,16 @@ class Ledger:
         cib = node.processes["cib"].core.document
         for write in (*self._commits, *self._tickets.values()):
             if write.is_acknowledged and cib.find(write.xpath) is None:
-                self._cluster.violated(f"the acknowledged write {write.xpath} is lost on {node.name}")
+                if not self._has_lost_a_conflict(write):
+                    self._cluster.violated(f"the acknowledged write {write.xpath} is lost on {node.name}")
+                write.is_acknowledged = False
+        self._editors.clear()
+
+    def record_edit(self, node: Node) -> None:
+        """Note that a user sends a change to this node, which may conflict with a write on another one."""
+        self._editors.add(node)
+
+    def _has_lost_a_conflict(self, write: Write) -> bool:
+        """Return whether one of two nodes took this write alone, the other was edited too, and the loser was saved."""
+        is_saved = any(cib.find(write.xpath) is not None for cib in write.node.machine.disk.discarded)
+        return write.is_alone and bool(self._editors - {write.node}) and is_saved

@@ -141,6 +141,8 @@ class Mishaps(Teller):
             self._note(f"{heir.name} loses its power at once")
             self._cluster.power.wrecks.append(heir)
             self._power_off(heir)
+            if len(self._cluster.nodes) == 2:  # no third node could take over
+                self._cluster.set_standby(holder, False, holder.id)
             self._expect(20.0, lambda: self._holder(name), f"{name} is not taken over from {heir.name}")
 
     def loss_without_a_device(self) -> None:

@@ -39,7 +39,7 @@ _RING_AGAIN = 0.5
 class Node:
     """`rate` is how fast its clock goes: 1.01 gains a second in a hundred."""
 
-    def __init__(self, world: Cluster, node_id: int, rate: float = 1.0) -> None:
+    def __init__(self, world: Cluster, node_id: int, rate: float = 1.0, *, is_voter: bool = False) -> None:
         self.world, self.id, self.name, self.rate = world, node_id, f"n{node_id}", rate
         self.machine = Machine(self)
         self.processes: dict[str, Process] = {}
@@ -48,7 +48,8 @@ class Node:
         self.started = 0.0  #: when it was booted
         self._losses = 0  #: of its power
         self._died = False  #: a daemon has died, so that others have to look after what runs here
-        self.supervisor = Supervisor(_SPECS)
+        self._specs = tuple(spec for spec in _SPECS if not is_voter or spec.name == RingProcess.name)
+        self.supervisor = Supervisor(self._specs)
         self._timers = Timers(self, lambda name: self._supervise(self.supervisor.timer(name, self.monotonic)))
         self._actions: dict[type[Effect], Callable[[Any], object]] = {
             Spawn: lambda asked: self._spawn(asked.name),
@@ -90,7 +91,7 @@ class Node:
             return
         self.world.note(f"boot {self.name}")
         self.up, self.started, self.frozen_until, self._died = True, self.world.net.now, 0.0, False
-        self.supervisor = Supervisor(_SPECS)
+        self.supervisor = Supervisor(self._specs)
         self._supervise(self.supervisor.start())
 
     def boot_later(self, seconds: float) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.ra.agent import AgentJob, FenceResult
+from tests.simulation.remote_node import RemoteNode
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -26,7 +27,7 @@ class Power:
         self.failing = self.hanging = 0.0
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
         self._hung: list[tuple[float, str]] = []  #: until when an agent hangs, and whom it was to fence
-        self.wrecks: list[Node] = []  #: machines that do not come up by themselves
+        self.wrecks: list[Node | RemoteNode] = []  #: machines that do not come up by themselves
         self.untold: list[Callable[[], None]] | None = None  #: if the device does not say yet what it has done: that
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
@@ -39,21 +40,21 @@ class Power:
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif chance < self.hanging + self.failing:
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
-        elif remote := world.remotes.machines.get(job.params["plug"]):
-            world.remotes.boot(remote)
-            by.after(0.3, lambda: done(_DONE))
         else:
-            victim = next(n for n in world.nodes.values() if n.name == job.params["plug"])
+            victim = next(n for n in (*world.nodes.values(), world.remote) if n and n.name == job.params["plug"])
             world.at(
                 self.delay + world.random.uniform(0.1, 1.5),
                 lambda: self._switch(by, victim, job.params["action"], done),
             )
 
-    def _switch(self, by: Node, victim: Node, action: str, done: Callable[[FenceResult], None]) -> None:
+    def _switch(self, by: Node, victim: Node | RemoteNode, action: str, done: Callable[[FenceResult], None]) -> None:
         world = self._world
         world.note(f"{action} of {victim.name} by {by.name}")
         if action != "on":
-            world.judge.fencing(victim)
+            if isinstance(victim, RemoteNode):
+                victim.check_fencing()
+            else:
+                world.judge.fencing(victim)
             victim.power_off()
         if action != "off" and victim not in self.wrecks:
             victim.boot_later(world.random.uniform(2.0, 15.0))

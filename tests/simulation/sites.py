@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 REPLICATED = "replica"  #: the resource of the promotable clone
+REMOTE, JOB = "far", "job"  #: the remote node, and the resource that prefers it
 
 
 def pairs(prefix: str, **values: str) -> str:
@@ -60,3 +61,14 @@ DATABASE = Site(
     (REPLICATED,),
     frozenset({"vip"}),
 )
+
+
+def add_remote_node(site: Site) -> Site:
+    """Return the site with a remote node that runs only `JOB`. A remote node disables fast failover."""
+    connection = _primitive(REMOTE, "remote").replace("heartbeat", "pacemaker")
+    constraints = (
+        f'<rsc_location id="job-remote" rsc="{JOB}" node="{REMOTE}" score="INFINITY"/>'
+        f'<rsc_location id="only-job" rsc-pattern="!^{JOB}$" node="{REMOTE}" score="-INFINITY"/>'
+    )
+    resources = site.resources + connection + _primitive(JOB)
+    return replace(site, resources=resources, constraints=site.constraints + constraints, covered=frozenset())

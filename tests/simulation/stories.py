@@ -13,13 +13,14 @@ from tests.simulation.agreement import attributes_differ
 from tests.simulation.cluster import Cluster
 from tests.simulation.durability import DurabilityScenarios
 from tests.simulation.interference import Interference
+from tests.simulation.layout_scenarios import LayoutScenarios
 from tests.simulation.sites import REPLICATED
 from tests.simulation.switchovers import Switchovers
 
 _SOON = 15.0  #: seconds within which all services of one lost node run elsewhere, if agents are quick
 
 
-class Stories(Interference, Switchovers, DurabilityScenarios):
+class Stories(Interference, Switchovers, LayoutScenarios, DurabilityScenarios):
     """`tell()` has one happen, chosen by the seed."""
 
     def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
@@ -73,6 +74,7 @@ class Stories(Interference, Switchovers, DurabilityScenarios):
         )
         if REPLICATED in cluster.judge.copied:
             self._kinds += ((12, self.blow_at_a_change_of_role), (6, self.forgotten_primary))
+        self._kinds += self._list_layout_scenarios()
 
     def numbers(self, name: str) -> Iterator[int]:
         """With which `tell` has this one happen."""

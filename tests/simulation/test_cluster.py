@@ -1,7 +1,7 @@
 """Whole clusters in virtual time under random trouble: nothing active twice, nothing stopped or fenced that need not
 be, no lost CIB versions, and all well when the trouble is over.
 
-`HASHELL_SEED=n` runs one seed and prints what happened; `HASHELL_SEEDS=n` runs the first n. Without either, as many
+`HASHELL_SEED=n` runs one seed and prints what happened; `HASHELL_SEEDS=n` runs n mixed ones. Without either, as many
 seeds are run as a few seconds of computing allow.
 """
 
@@ -24,7 +24,7 @@ from hashell.stack.wire.cib import messages
 from tests.simulation.agreement import MARK, attributes_differ
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.cluster import Cluster, Violation
-from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
+from tests.simulation.cluster_scenario import FIRST_MIXED_SEED, KINDS, ClusterScenario, configuration, run_seed
 from tests.simulation.node import Node
 
 ONE = os.environ.get("HASHELL_SEED")
@@ -38,7 +38,7 @@ PLACE = '<rsc_location id="h" rsc="a" node="{}" score="{}"/>'
 @pytest.mark.parametrize("kind", range(min(KINDS, SEEDS)))
 def test_random_trouble(kind: int) -> None:
     """The seeds of one kind begin with the same calm cluster, which is brought up once."""
-    found = failures(Herd().trouble, range(kind, SEEDS, KINDS))
+    found = failures(Herd().trouble, range(FIRST_MIXED_SEED + kind, FIRST_MIXED_SEED + SEEDS, KINDS))
     assert not {seed: words for seed, words in found if words}
 
 

@@ -38,6 +38,10 @@ class Trouble:
             (2, self.changed_attribute),
             (1, self.changed_corosync_conf),
         )
+        if cluster.voters:
+            self._kinds += ((5, self.voter_fault),)
+        if cluster.remote:
+            self._kinds += ((6, self.remote_fault),)
 
     def strike(self) -> None:
         weights = [weight for weight, _ in self._kinds]
@@ -111,6 +115,20 @@ class Trouble:
         if node := self._some_node():
             node.machine.clock_shift = self._pick.choice((-3600.0, 0.0, 3600.0))
             self._note(f"time of day of {node.name} {node.machine.clock_shift:+.0f}")
+
+    def voter_fault(self) -> None:
+        voter = self._pick.choice(list(self._cluster.voters.values()))
+        fault = self._pick.choice((voter.power_off, voter.stop))
+        self._note(f"{fault.__name__} of the voter {voter.name}")
+        self._cluster.judge.touch(voter.id)
+        fault()
+        voter.boot_later(self._pick.choice(_SHORT + _LONG))
+
+    def remote_fault(self) -> None:
+        remote = self._cluster.remote
+        fault = self._pick.choice((remote.power_off, remote.restart_executor, remote.crash_job))
+        self._note(f"{fault.__name__} on {remote.name}")
+        fault()
 
     # -- network ---------------------------------------------------------------------------------------------
 

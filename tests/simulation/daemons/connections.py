@@ -85,6 +85,7 @@ def _attribute_request(asked: Effect) -> etree._Element:
             attr_resource=asked.resource,
             attr_clear_operation=asked.operation or None,
             attr_clear_interval=interval,
+            attr_is_remote="1" if asked.remote else None,
         )
     if isinstance(asked, fx.AttrdPurge):
         return attrd_messages.request("peer-remove", "crmd", reap="true", attr_host=asked.host)
@@ -95,6 +96,8 @@ def _attribute_request(asked: Effect) -> etree._Element:
     for name, value in asked.values:
         part = etree.SubElement(element, "op", task="update", attr_name=name, attr_set_type="instance_attributes")
         attrd_messages.set_all(part, {"attr_value": value, "attr_host": asked.host})
+        if asked.remote:
+            part.set("attr_is_remote", "1")
     return element
 
 

@@ -40,6 +40,7 @@ class ControllerProcess(Process):
     def __init__(self, node: Node) -> None:
         super().__init__(node)
         self._attributes = Attributes(self)
+        self._remote = RemoteLink(self)
         self.invariants = ControllerInvariants(self)
 
     def perform(self, effects: Iterable[Effect]) -> None:
@@ -53,7 +54,6 @@ class ControllerProcess(Process):
         scheduler, unhurried = SchedulerLink(self), SchedulerLink(self, unhurried=True)
         self.fencer = FencerLink(self)
         self.leases = LeaseLink(self)
-        self.remotes = RemoteLink(self)
         self.actions |= {
             AskCib: self._ask_cib,
             fx.InvokeScheduler: lambda asked: (unhurried if asked.unhurried else scheduler).invoke(asked),
@@ -120,6 +120,7 @@ class ControllerProcess(Process):
     def end(self, code: int) -> None:
         super().end(code)
         self._attributes.close()
+        self._remote.close()
 
     def freeze(self, seconds: float) -> None:
         """The controller notices its own pause before anything else, whatever wakes the process first."""

@@ -6,6 +6,7 @@ from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.core import Lease
+from hashell.stack.membership.lease_service import find_quorum_obstacle
 from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
@@ -32,6 +33,11 @@ class RingProcess(Process):
         totem = ring.config.totem
         lease = Lease(node.id, totem.members, compute_report_delay(totem.with_lease_timing().bridge), closed=closed)
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
+        is_voter = node.id in self.world.voters
+        self._unfit = (
+            "this node only votes" if is_voter else find_quorum_obstacle(ring.config.votes, len(totem.members))
+        )
+        self._lease.wanted, self._lease.refusal = is_voter, self._unfit
         self._told: tuple[str, frozenset[int]] = ("", frozenset())
         self._muteness = BlockedAddresses()
         self._timing: TotemConfig | None = None
@@ -82,7 +88,7 @@ class RingProcess(Process):
 
     def refuse(self, reason: str) -> None:
         """This node is to have no lease, '' = it may have one."""
-        self._lease.refusal = reason
+        self._lease.refusal = self._unfit or reason
 
     def effect(self, effect: Effect) -> None:
         """An effect of the ring, before anybody else hears of it."""

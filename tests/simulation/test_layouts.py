@@ -1,0 +1,84 @@
+"""Whole clusters with two nodes, a voter or a remote node."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from tests.simulation.breeding import Copy
+from tests.simulation.cluster import Layout
+from tests.simulation.cluster_scenario import (
+    FIRST_MIXED_SEED,
+    KINDS,
+    PAIR,
+    WITH_REMOTE,
+    WITH_VOTER,
+    ClusterScenario,
+    choose_layout,
+)
+from tests.simulation.sites import JOB
+
+
+def start(layout: Layout) -> ClusterScenario:
+    scenario = ClusterScenario(1, rounds=0, drift=0.0, layout=layout)
+    scenario.cluster.slow = 0.0
+    scenario.begin()
+    return scenario
+
+
+@pytest.fixture(scope="module")
+def with_remote() -> ClusterScenario:
+    return start(WITH_REMOTE)
+
+
+def test_each_layout_gets_a_tenth_of_the_mixed_seeds_and_no_earlier_one() -> None:
+    mixed = Counter(choose_layout(FIRST_MIXED_SEED + kind) for kind in range(KINDS))
+    assert mixed[PAIR] == mixed[WITH_VOTER] == mixed[WITH_REMOTE] == KINDS // 10
+    assert set(map(choose_layout, range(0, FIRST_MIXED_SEED, 97))) == {Layout(3), Layout(4), Layout(5)}
+
+
+@pytest.mark.parametrize(
+    ("layout", "name"),
+    [
+        (PAIR, "loss_of_peer"),
+        (PAIR, "return_of_one_node"),
+        (WITH_VOTER, "loss_of_voter"),
+        (WITH_VOTER, "loss_without_a_device"),
+    ],
+)
+def test_scenario_violates_no_invariant(layout: Layout, name: str) -> None:
+    scenario = start(layout)
+    getattr(scenario.stories, name)()
+    scenario.peace()
+
+
+@pytest.mark.parametrize("is_frozen", [False, True], ids=["with_pending_stop", "frozen"])
+def test_an_unfenced_host_returns_without_harm_to_the_remote_node(
+    with_remote: ClusterScenario, is_frozen: bool
+) -> None:
+    def isolate_and_return() -> None:
+        cluster, remote = with_remote.cluster, with_remote.cluster.remote
+        former, started = remote.sockets[0].node, remote.started
+        cluster.power.failing, cluster.slow = 1.0, 0.0
+        cluster.judge.touch(former.id)
+        if is_frozen:
+            former.processes["crmd"].freeze(5.0)
+        cluster.net.partition(tuple(id for id in cluster.nodes if id != former.id))
+        cluster.net.run(5.0)
+        assert len(remote.sockets) == 2
+        cluster.net.heal()
+        assert not cluster.net.run_until(lambda: JOB not in remote.active, 6.0)
+        with_remote.peace()
+        assert remote.started == started
+
+    assert Copy(isolate_and_return).result()[1] == ""
+
+
+def test_fencing_a_healthy_remote_node_is_a_violation(with_remote: ClusterScenario) -> None:
+    def fence() -> None:
+        cluster = with_remote.cluster
+        cluster.fence(cluster.remote, cluster.nodes[1])
+        cluster.net.run(5.0)
+
+    assert "far is fenced" in Copy(fence).result()[1]

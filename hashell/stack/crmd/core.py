@@ -58,7 +58,6 @@ from hashell.stack.crmd.transition.abort_detection import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.inherited_operations import INHERITED_TIMER
 from hashell.stack.crmd.transition.remote_batching import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
@@ -407,7 +406,6 @@ class Controller(StateMachine):
             BELATED_TIMER: self.belated.due,
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
-            INHERITED_TIMER: lambda: self.te.restart("Timed out waiting for an earlier stop"),
             RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
             REMOTE_BATCH_TIMER: self.te.check_remote_batch,
             SLOW_REMOTES_TIMER: self.te.check_slow_remotes,

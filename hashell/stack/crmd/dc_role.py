@@ -125,7 +125,6 @@ class DcRole:
         if self.ctx.dc == self.ctx.name:
             self.ctx.dc = None
         self.te.stop()
-        self.fencing.stop()
         self.join.stop()
         self.scheduling.stop()
         self.ctx.emit(CancelTimer(QUORUM_TIMER))

@@ -85,7 +85,7 @@ class StateMachine:
         self.results = Results(self.ctx, self.te)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)
-        self.standing = FailoverRunner(self.ctx, self.lrm, job_limit)
+        self.standing = FailoverRunner(self.ctx, self.lrm, self.te.in_flight, job_limit)
         self.preparation = FailoverPlanner(self.ctx, self.te)
         self.belated = LatePlanner(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)

@@ -16,8 +16,9 @@ from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
 from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.engine import ACTION_TIMER, TransitionEngine
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
+from hashell.stack.crmd.transition.in_flight import FencingRequest, SentAction
 
 #: Seconds after which a wait for a local daemon is reported as a problem.
 _DAEMON_TIMEOUT = 60.0
@@ -28,7 +29,7 @@ def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> It
     """Yield a record of each event that the DC is waiting for, or nothing if this node is not the DC."""
     if ctx.is_dc:
         yield from _pipeline_waits(ctx, scheduling)
-        yield from _action_waits(ctx, te.graph)
+        yield from _action_waits(ctx, te)
         yield from _interlock_waits(ctx, te)
 
 
@@ -70,16 +71,17 @@ def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
         yield _make_wait(ctx, WaitReason.SHUTDOWN_REQUEST, Expiry.PROCEED, timer, [ctx.name])
 
 
-def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:
+def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
     """Yield a record of each action that the DC has sent and whose result it is still waiting for."""
-    superseded = graph.completion is not Completion.DONE
-    for action in () if graph.complete else graph.pending():
-        if action.task == "stonith":
-            period = Period(action.asked_at, action.asked_at + graph.stonith_timeout)
-            yield replace(_make_wait(ctx, WaitReason.FENCING, Expiry.ALERT, period, [action.node]), blocks_all=False)
-        elif timer := ctx.timers.get(f"{ACTION_TIMER}{action.id}"):
-            wait = _make_wait(ctx, WaitReason.ACTION, Expiry.FAIL, timer, [action.node])
-            yield replace(wait, operation=action.key, blocks_all=superseded and action.id not in graph.unawaited)
+    superseded = te.graph.completion is not Completion.DONE
+    for request in te.in_flight[FencingRequest].values():
+        if te.owns(request.action):
+            wait = _make_wait(ctx, WaitReason.FENCING, Expiry.ALERT, request.period, [request.node])
+            yield replace(wait, blocks_all=False)
+    for sent in te.in_flight[SentAction].values():
+        if te.owns(sent.action):
+            wait = _make_wait(ctx, WaitReason.ACTION, Expiry.FAIL, sent.period, [sent.node])
+            yield replace(wait, operation=sent.action.key, blocks_all=superseded and sent.awaited)
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:

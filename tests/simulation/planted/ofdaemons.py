@@ -38,7 +38,7 @@ FAULTS = (
         "fencing-not-written",
         f"{_CRMD}.fencing.requests",
         "Fencing.result",
-        "self._record(action.node, action.asked_at, action.node_id)",
+        "self._record(action.node, since, action.node_id)",
         "pass",
         "plain_loss",
     ),

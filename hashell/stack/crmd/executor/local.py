@@ -22,7 +22,6 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
 from hashell.stack.crmd.executor.operations import NOT_YET, NodeExecutor, Requester, parse_operation_request
-from hashell.stack.crmd.executor.results_during_join import JoinResults
 from hashell.stack.crmd.executor.start_guard import StartGuard
 
 # Transition key of operations that belong to no transition.
@@ -37,7 +36,8 @@ class LocalExecutor(NodeExecutor):
 
     def __init__(self, context: Context, connect: Callable[[ExecutorEffect], None]) -> None:
         super().__init__(context, context.name, str(context.node_id))
-        self.join_results = JoinResults()
+        # The entries written between a join confirmation and the DC's first action, by operation key; otherwise None.
+        self._since_join: dict[str, tuple[Resource, Operation, str]] | None = None
         self.told_stopped: frozenset[str] = frozenset()  # reported as stopped; only their stops are recorded
         self.start_guard = StartGuard(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
         self._connect = connect
@@ -47,14 +47,14 @@ class LocalExecutor(NodeExecutor):
 
     def confirm(self) -> None:
         """Begin tracking new results and pending starts as this node sends its operation history to the DC."""
-        self.join_results.begin()
+        self._since_join = {}
         self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
         self._told_pending = {self._taken_over.get(token, op.transition_key) for token, op in starts}
 
     def invoke(self, message: etree._Element) -> None:
         if message.get("crm_sys_from") == "tengine":
-            self.join_results.end()
+            self._since_join = None
         super().invoke(message)
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
@@ -166,15 +166,20 @@ class LocalExecutor(NodeExecutor):
         self.ctx.cib("cib_delete", self._resource_path(id), None, CallOption.XPATH)
 
     def write_again(self) -> None:
-        """Rewrite the results that the DC may have overwritten when it replaced this node's history."""
-        for resource, op, origin in self.join_results.all():
-            if self.state.resources.get(resource.id) is resource:
+        """Rewrite the results that the DC may have overwritten when it replaced this node's history.
+
+        A monitor reports only changes, so an overwritten failure would never be recovered.
+        """
+        for resource, op, origin in list((self._since_join or {}).values()):
+            if self.state.resources.get(resource.id) is resource and not op.removed:
                 self._write(resource, op, origin)
 
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
         if resource.id in self.told_stopped and op.action != "stop":
             return
-        self.join_results.note(resource, op, origin)
+        if self._since_join is not None:
+            self._since_join.pop(op.key, None)  # keep the entries in the order of their last write
+            self._since_join[op.key] = resource, op, origin
         super()._write(resource, op, origin)
 
     def _finish(self, token: int, done: Operation) -> None:

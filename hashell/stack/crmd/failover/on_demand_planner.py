@@ -28,6 +28,7 @@ from hashell.stack.crmd.failover.scheduler_input import (
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
+from hashell.stack.crmd.transition.in_flight import SentAction
 from hashell.stack.effects import SetTimer
 
 BELATED_TIMER = "belated"
@@ -85,7 +86,8 @@ class LatePlanner:
         self.ctx.questions.ease(question, {lost})
         if running and is_worth_planning(question):
             reference = self.ctx.reference("pe_calc", _ASKER)
-            barred = find_unsafe_starts(cib, self.te.graph.pending()) | self.standing.expected.barred()
+            barred = find_unsafe_starts(cib, self.te.in_flight)
+            barred |= self.te.in_flight.find_conflicting_starts(self.ctx.peers.active_names(), self.ctx.now)
             self._asked = _PlanRequest(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
@@ -107,7 +109,7 @@ class LatePlanner:
         except GraphError as error:
             self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
             return True
-        busy = {action.resource_id for action in self.te.graph.pending()}
+        busy = {sent.resource for sent in self.te.in_flight[SentAction].values()}
         if orders := extract_planned_starts(graph, asked.running - busy, asked.barred):
             losses = {asked.lost: Plan(orders)}
             sent = FailoverPlans(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()

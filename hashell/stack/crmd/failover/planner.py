@@ -169,7 +169,7 @@ class FailoverPlanner:
         if graph.recheck_by:
             current.until = min(current.until or graph.recheck_by, graph.recheck_by)
         if orders := extract_planned_starts(
-            graph, current.running[lost], find_unsafe_starts(current.cib, self.te.graph.pending())
+            graph, current.running[lost], find_unsafe_starts(current.cib, self.te.in_flight)
         ):
             self._broadcast_plan(current.basis, lost, Plan(orders, graph.recheck_by))
         self._ask_next()

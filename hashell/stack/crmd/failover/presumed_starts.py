@@ -9,40 +9,42 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from math import inf
 
 from lxml import etree
 
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, PlannedStart
 from hashell.stack.crmd.failover.scheduler_input import find_active_nodes, mark_started
 from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.transition.in_flight import InFlight, InFlightTable
 
 # Seconds for which a new DC presumes a start. The node reports it by then, unless it joins late.
 _JOINING = 5.0
 
 
 @dataclass(slots=True)
-class _Start:
+class PresumedStart(InFlight):
+    """A start from the failover plan for node `lost`. Keyed by the resource. On the DC, it has no deadline."""
+
     order: PlannedStart
     lost: int
-    at: float
-    lasts: bool  #: we have been DC since
     due: bool = False  # the lost node's lease expired
     marked: bool = False  # shown as started in the last scheduler input
     guessed: bool = False  # marked although the CIB has no entry for it
     follow: list[Action] | None = None  # actions of the last transition that resolve the uncertainty
 
-    @property
-    def is_settled(self) -> bool:
-        """Whether this failover start needs no more tracking: the CIB shows it, or the DC has acted since."""
-        return self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
+    def is_expected(self, now: float) -> bool:
+        """Return whether the start is still presumed: the CIB does not show it, and the DC has not acted since."""
+        settled = self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
+        return not settled and now <= self.period.deadline
 
     def is_answered_by(self, action: Action) -> bool:
         """Return whether a transition action supersedes this unconfirmed start from a failover plan.
 
         If the start was in the scheduler input, any change on its node does. Otherwise any start does.
         """
-        return action.is_change and (action.node == self.order.node if self.marked else action.task == "start")
+        return action.is_change and (action.node == self.node if self.marked else action.task == "start")
 
 
 class PresumedStarts:
@@ -51,17 +53,19 @@ class PresumedStarts:
     Every node does so, because any node may become the next DC.
     """
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, in_flight: InFlightTable) -> None:
         self.ctx = context
-        self._starts: dict[str, _Start] = {}  #: by resource
+        self._in_flight = in_flight
+        self._starts = in_flight[PresumedStart]
 
     def add(self, lost: int, orders: Iterable[PlannedStart], *, due: bool = False) -> None:
         """Record that the resource starts in a lost node's failover plan may have begun.
 
         `due` means that the node's fencing lease has expired.
         """
+        period = Period(self.ctx.now, inf if self.ctx.is_dc else self.ctx.now + _JOINING)
         for order in orders:
-            self._starts[order.resource] = _Start(order, lost, self.ctx.now, self.ctx.is_dc, due)
+            self._starts[order.resource] = PresumedStart(order.node, order.resource, "start", period, order, lost, due)
 
     def look(self) -> None:
         """Update the unconfirmed failover starts from the current membership and fencing lease state.
@@ -71,30 +75,23 @@ class PresumedStarts:
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
             start.due |= start.lost in self.ctx.silent
-            if not start.due and start.lost in members and self.ctx.now - start.at > LOSS_WINDOW:
+            if not start.due and start.lost in members and self.ctx.now - start.period.since > LOSS_WINDOW:
                 del self._starts[resource]
 
     def joined(self) -> None:
         """Let the records of unconfirmed failover starts expire after joining another DC, which tracks them."""
-        for start in self._starts.values():
-            start.lasts &= self.ctx.is_dc
+        for start in () if self.ctx.is_dc else self._starts.values():
+            start.period = Period(start.period.since, start.period.since + _JOINING)
 
     def forget_node(self, node: str) -> None:
         """Forget the unconfirmed failover starts on a node that has joined and reported its full history."""
-        self._starts = {id: start for id, start in self._starts.items() if start.order.node.lower() != node.lower()}
+        self._in_flight.remove(PresumedStart, lambda start: start.node.lower() == node.lower())
 
-    def _open(self) -> list[_Start]:
+    def _open(self) -> list[PresumedStart]:
         """Return the unconfirmed failover starts on active nodes, after dropping resolved and expired ones."""
-        for resource, start in list(self._starts.items()):
-            if start.is_settled or (not start.lasts and self.ctx.now - start.at > _JOINING):
-                del self._starts[resource]
+        self._in_flight.remove(PresumedStart, lambda start: not start.is_expected(self.ctx.now))
         here = {name.lower() for name in self.ctx.peers.active_names()}
-        return [start for start in self._starts.values() if start.order.node.lower() in here]
-
-    def barred(self) -> set[tuple[str, str]]:
-        """Return the (node, resource) pairs for which the resource may be starting on a different node."""
-        names = self.ctx.peers.active_names()
-        return {(name, start.order.resource) for start in self._open() for name in names if name != start.order.node}
+        return [start for start in self._starts.values() if start.node.lower() in here]
 
     def mark(self, cib: etree._Element) -> None:
         """Add the starts that failover plans may have triggered to the scheduler input, as pending operations.
@@ -104,12 +101,12 @@ class PresumedStarts:
         starts = self._open()
         for start in self._starts.values():
             start.marked = False
-        where = find_active_nodes(cib, {start.order.resource for start in starts}) if starts else {}
+        where = find_active_nodes(cib, {start.resource for start in starts}) if starts else {}
         for start in starts:
-            heir, lost = self.ctx.peers.get(start.order.node), self.ctx.peers.by_id(str(start.lost))
-            nodes = where[start.order.resource]
+            heir, lost = self.ctx.peers.get(start.node), self.ctx.peers.by_id(str(start.lost))
+            nodes = where[start.resource]
             if heir is None or nodes - {start.lost, heir.node_id}:  # a DC has already started it elsewhere
-                del self._starts[start.order.resource]
+                del self._starts[start.resource]
             elif start.due or (start.lost not in nodes and not (lost and lost.member)):
                 start.guessed = mark_started(cib, heir.node_id, heir.name, start.order.request)
                 start.marked = True
@@ -120,14 +117,14 @@ class PresumedStarts:
         The delay, usually 0, waits for the lost node's fencing lease to expire. An expiry not reported here by then
         reached no node in time, because the membership daemons differ by at most one token hold.
         """
-        unmarked = {start.order.resource: start for start in self._open() if not start.marked}
+        unmarked = {start.resource: start for start in self._open() if not start.marked}
         against = (
             start
             for action in (transition.actions.values() if unmarked else ())
             if action.task == "start" and (start := unmarked.get(action.resource_id))
-            if action.node != start.order.node
+            if action.node != start.node
         )
-        return max((0.0, *(start.at + LOSS_WINDOW - self.ctx.now for start in against)))
+        return max((0.0, *(start.period.since + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def decided(self, transition: Transition) -> set[str]:
         """Match a new transition's actions to unconfirmed failover starts; return the nodes that must rejoin.
@@ -136,12 +133,12 @@ class PresumedStarts:
         action for it, as in maintenance mode. Otherwise the resource might run nowhere while the presumption is kept,
         or twice once it is dropped.
         """
-        follow: dict[str, list[Action]] = {resource: [] for resource in self._starts}
+        follow: dict[str, list[Action]] = {start.resource: [] for start in self._starts.values()}
         for action in transition.actions.values() if follow else ():
             start = self._starts.get(action.resource_id)
             if start is not None and start.is_answered_by(action):
                 follow[action.resource_id].append(action)
-        for resource, start in self._starts.items():
+        for start in self._starts.values():
             recorded = start.marked and not start.guessed
-            start.follow = follow[resource] if follow[resource] or recorded else None
-        return {start.order.node for start in self._starts.values() if start.marked and start.follow is None}
+            start.follow = follow[start.resource] if follow[start.resource] or recorded else None
+        return {start.node for start in self._starts.values() if start.marked and start.follow is None}

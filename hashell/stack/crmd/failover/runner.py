@@ -19,6 +19,7 @@ from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans,
 from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Transition
+from hashell.stack.crmd.transition.in_flight import InFlightTable
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _BARRED = frozenset({State.STA, State.REC, State.REL, State.STO, State.TER, State.HLT})
@@ -38,14 +39,14 @@ class _Loss:
 class FailoverRunner:
     """Stores the failover plans received from the DC, and runs this node's starts."""
 
-    def __init__(self, context: Context, lrm: LocalExecutor, job_limit: int) -> None:
+    def __init__(self, context: Context, lrm: LocalExecutor, in_flight: InFlightTable, job_limit: int) -> None:
         self.ctx = context
         self.lrm = lrm
         self._limit = job_limit  #: how many starts at once
         self._known: FailoverPlans | None = None
         self._loss: _Loss | None = None
         self._passed_on = False  # the DC has requested an action here since the plans arrived
-        self.expected = PresumedStarts(context)
+        self.expected = PresumedStarts(context, in_flight)
         # The last lost node, until a plan or transition acts on its lease expiry.
         self.unserved: int | None = None
         self._ring_changed = 0.0

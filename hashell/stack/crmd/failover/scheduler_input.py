@@ -21,7 +21,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.executor.operations import parse_operation_request
-from hashell.stack.crmd.transition.graph import Action
+from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
 _NEEDS_NO_FENCING = ("quorum", "nothing")
@@ -94,12 +94,13 @@ def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
     return {node: frozenset(names) for node, names in found.items()}
 
 
-def find_unsafe_starts(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, str]]:
+def find_unsafe_starts(cib: etree._Element, in_flight: InFlightTable) -> set[tuple[str, str]]:
     """Return the (node, resource) pairs that must not start because a related resource is stopping there.
 
-    The scheduler considers that resource running until its stop completes.
+    The scheduler considers that resource running until its stop completes. Inherited operations are read from `cib`,
+    which is newer than the scheduler input that their rows come from.
     """
-    going = {(action.node, base_name(action.resource_id)) for action in pending if action.task in _GOING}
+    going = {(sent.node, base_name(sent.resource)) for sent in in_flight[SentAction].values() if sent.task in _GOING}
     going |= {(one.node, base_name(one.resource)) for one in find_unfinished_operations(cib)}
     configuration = cib.find("configuration")
     chains = Chains(configuration).all() if going and configuration is not None else ()

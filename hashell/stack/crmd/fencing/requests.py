@@ -16,7 +16,7 @@ from hashell.model.events import EventId
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.membership.peers import OURS, Peer
@@ -26,6 +26,7 @@ from hashell.stack.crmd.node_state import node_state
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
+from hashell.stack.crmd.transition.in_flight import FencingRequest
 from hashell.stack.effects import Exit, SetTimer
 
 RECORD_TIMER = "fencing-record"
@@ -48,7 +49,7 @@ class Fencing:
         # Nodes fenced while there was no DC to record it, with the time of the request.
         self._unrecorded: dict[str, float] = {}
         self._active = active
-        self._asked: dict[int, Action] = {}
+        self._requests = te.in_flight[FencingRequest]
         #: Nodes that may be in maintenance: the transition that fences one leaves its services alone.
         self.resting: Collection[str] = ()
 
@@ -70,12 +71,12 @@ class Fencing:
             self._confirm(action)
             return
         if earlier := self._find_pending_request(action):
-            action.asked_at, self._asked[earlier] = self._asked[earlier].asked_at, action
+            earlier.action = action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
             return
-        token = self.ctx.next_token()
-        self._asked[token], action.asked_at = action, self.ctx.now
-        kind = action.fencing
+        token, kind, timeout = self.ctx.next_token(), action.fencing, self.te.graph.stonith_timeout
+        period = Period(self.ctx.now, self.ctx.now + timeout)
+        self._requests[token] = FencingRequest(action.node, "", kind, period, token, action)
         delay = action.attributes.get("CRM_meta_priority-fencing-delay") or action.attributes.get(
             "CRM_meta_priority_fencing_delay", "0"
         )
@@ -84,26 +85,25 @@ class Fencing:
             f"requesting fencing ({kind}) of {action.node}",
             EventId.FENCING_REQUESTED.create(node=action.node, action=kind),
         )
-        timeout = self.te.graph.stonith_timeout
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
 
     def is_wanted(self, token: int) -> bool:
         """Return whether a delayed fencing request should still be sent, as the node may have rejoined."""
-        action = self._asked.get(token)
-        return action is not None and not self._is_back(action.node, action.asked_at)
+        request = self._requests.get(token)
+        return request is not None and not self._is_back(request.node, request.period.since)
 
-    def _find_pending_request(self, action: Action) -> int:
-        """Return the token of a pending request that also covers this action, or 0."""
+    def _list_requests(self, node: str, *, current: bool) -> list[FencingRequest]:
+        """Return a node's pending fencing requests: those of the current transition, or those of earlier ones."""
+        requests = (request for request in self._requests.values() if request.node.lower() == node.lower())
+        return [request for request in requests if self.te.owns(request.action) == current]
+
+    def _find_pending_request(self, action: Action) -> FencingRequest | None:
+        """Return an earlier transition's pending request that also covers this action, or None."""
         peer = self.ctx.peers.get(action.node)
-        for token, asked in self._asked.items():
-            same = asked.node.lower() == action.node.lower() and asked.fencing == action.fencing != "on"
-            if same and not self.te.owns(asked) and (peer is None or peer.came < asked.asked_at):
-                return token
-        return 0
-
-    def stop(self) -> None:
-        """Discard pending fencing requests when this node stops being DC."""
-        self._asked.clear()
+        for request in self._list_requests(action.node, current=False):
+            if request.task == action.fencing != "on" and (peer is None or peer.came < request.period.since):
+                return request
+        return None
 
     def peer_came(self, peer: Peer) -> None:
         """Forget a node's earlier fencing when it rejoins.
@@ -116,37 +116,35 @@ class Fencing:
 
     def result(self, token: int, ok: bool, has_device: bool) -> None:
         """Handle the result of a fencing request made by this controller."""
-        action = self._answered(token, ok, has_device)
-        if action is None:
+        request = self._requests.pop(token, None)
+        if request is None or not self._answered(request.action, ok, has_device):
             return
+        action, since = request.action, request.period.since
         if action.removes_node and action.node.lower() == self.ctx.name.lower():
-            self._handle_own_fencing(action.fencing, self.ctx.name, younger=self.began >= action.asked_at)
+            self._handle_own_fencing(action.fencing, self.ctx.name, younger=self.began >= since)
             return
-        if action.removes_node and self._lost_again(action.node, action.asked_at):
+        if action.removes_node and self._lost_again(action.node, since):
             self.ctx.log(
                 "warning", f"not recording the fencing of {action.node}: it has since rejoined and been lost again"
             )
         elif action.removes_node:
-            self._record(action.node, action.asked_at, action.node_id)
+            self._record(action.node, since, action.node_id)
         if self.te.owns(action):
             self._confirm(action)
-        elif not self._has_pending_request(action.node):
+        elif not self._list_requests(action.node, current=True):
             self.te.restart("Fencing of an earlier transition")
 
-    def _answered(self, token: int, ok: bool, has_device: bool) -> Action | None:
-        """Process a fencing result, and return its transition action if a success must be recorded in the CIB.
+    def _answered(self, action: Action, ok: bool, has_device: bool) -> bool:
+        """Process a fencing result, and return whether it is a success that must be recorded in the CIB.
 
         A failure is counted and aborts the transition.
         """
-        action = self._asked.pop(token, None)
-        if action is None or action.confirmed or not self.te.active:
-            return None
-        if not self.te.owns(action) and not (ok and action.removes_node):
-            return None
+        if action.confirmed or not self.te.active or not (self.te.owns(action) or (ok and action.removes_node)):
+            return False
         if ok:
             self.failures.pop(action.node, None)
             self._note_unfencing(action)
-            return action
+            return True
         count = self.failures[action.node] = self.failures.get(action.node, 0) + 1
         hopeless = not has_device or count >= self.ctx.options.stonith_max_attempts
         outlook = ", giving up" if hopeless else ""
@@ -158,7 +156,7 @@ class Fencing:
         # If the lease has expired, actions that need no fencing continue: the node's resources are failing over.
         self.te.graph.abort(0 if self.ctx.is_silent(action.node) else INFINITY, wish, "Stonith failed")
         self.te.advance()
-        return None
+        return False
 
     def _note_unfencing(self, action: Action) -> None:
         """Record an unfencing's time and device digests, without which the scheduler starts nothing on the node."""
@@ -166,21 +164,6 @@ class Fencing:
             digests = [(kind, action.attributes.get(f"CRM_meta_digests_{kind}")) for kind in ("all", "secure")]
             values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
             self.ctx.emit(AttrdUpdate(action.node, values))
-
-    def _pop_pending_actions(self, target: str) -> list[Action]:
-        """Remove and return the pending fencing actions for a node already fenced at another client's request."""
-        self.failures.pop(target, None)
-        found = {
-            token: action
-            for token, action in self._asked.items()
-            if action.node.lower() == target.lower() and action.removes_node and self.te.owns(action)
-        }
-        for token in found:
-            del self._asked[token]
-        return list(found.values())
-
-    def _has_pending_request(self, node: str) -> bool:
-        return any(action.node.lower() == node.lower() and self.te.owns(action) for action in self._asked.values())
 
     def _confirm(self, action: Action) -> None:
         """Confirm a fencing action whose result was recorded, and advance the transition."""
@@ -205,10 +188,12 @@ class Fencing:
             self._expect_down(target)
         if self.ctx.is_dc:
             # A manual confirmation usually means that our own request hangs, so stop waiting for it.
-            asked = self._pop_pending_actions(target)
-            self._record(target, asked[0].asked_at if asked else since)
+            self.failures.pop(target, None)
+            asked = [request for request in self._list_requests(target, current=True) if request.action.removes_node]
+            self._record(target, asked[0].period.since if asked else since)
             for request in asked:
-                self._confirm(request)
+                del self._requests[request.token]
+                self._confirm(request.action)
             if not asked:
                 self.te.restart("External Fencing Operation")
         elif not back and (self.ctx.dc is None or self.ctx.dc.lower() == target.lower()):

@@ -43,7 +43,7 @@ class Decision(NamedTuple):
     """The transition that the scheduler computed, and optionally a second one used for comparison.
 
     The second reveals which actions depend on operations that were already running when their node joined. See
-    `InheritedOperations.dependency_input`.
+    `Interlocks.dependency_input`.
     """
 
     transition: Transition
@@ -210,7 +210,7 @@ class Scheduling:
             self._accept_decision(Decision(self._first, answer))
         elif answer is None:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
-        elif (question := self.te.holds.inherited.dependency_input(answer)) is not None:
+        elif (question := self.te.holds.dependency_input(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
         else:

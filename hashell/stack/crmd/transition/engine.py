@@ -16,14 +16,15 @@ from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.executor.history import Resource, agent_of
-from hashell.stack.crmd.membership.peers import TARGET_MARK, Peer
+from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.backoff import Backoff
-from hashell.stack.crmd.transition.delayed_actions import Interlocks
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
+from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
@@ -53,6 +54,7 @@ class TransitionEngine:
         self.uuid = ""
         self.active = False
         self.graph = Transition.empty()
+        self.in_flight = InFlightTable()
         self.throttle = Throttle()
         self.backoff = Backoff()
         self.counts = PendingFailCounts()
@@ -60,8 +62,8 @@ class TransitionEngine:
         self._local, self._fence = local, fence
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
-        self.slow_remotes = SlowRemotes(context)
-        self.holds = Interlocks(context)
+        self.slow_remotes = SlowRemotes(context, self.in_flight)
+        self.holds = Interlocks(context, self.in_flight)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -77,7 +79,7 @@ class TransitionEngine:
         """Start a transition. The previous one must be complete.
 
         `unstarted` are resources whose start is left to the next transition. `second` is the scheduler's result for
-        `InheritedOperations.dependency_input`.
+        `Interlocks.dependency_input`.
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
@@ -88,8 +90,9 @@ class TransitionEngine:
             graph.confirm(action)
             graph.fail(action)
         for action, cause in self.holds.of(graph, second):
-            self._hold_back(action, cause)
-        if graph.unawaited:
+            self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
+            graph.held.add(action.id)
+        if graph.held:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._remote_batch.expect(graph)
@@ -101,28 +104,31 @@ class TransitionEngine:
         self.advance()
 
     def recheck_delay(self) -> float:
-        """Return the seconds until time alone may change the scheduler's decision."""
+        """Return the seconds until time alone may change the scheduler's decision or release a held action."""
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
-        return max(1.0, min(due, interval)) if interval else 86400.0
+        timeouts = (row.period.deadline - self.ctx.now for row in self.holds.list_inherited())
+        return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def offered(self) -> None:
-        """After a join offer, stop awaiting the resource stops that the joining nodes will report in the join."""
-        if not self.graph.complete:
-            for action in self.holds.inherited.stops_reported_at_join(self.graph):
-                self._hold_back(action, "its node to report it when joining")
-            self.advance()
+        """After a join offer, stop awaiting the stops that were scheduled without quorum on the joining nodes.
 
-    def _hold_back(self, action: Action, cause: str) -> None:
-        self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
-        self.graph.unawaited.add(action.id)
+        The nodes report these stops in the join. A join cannot finish during a transition, so waiting for them would
+        block the whole cluster.
+        """
+        joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
+        for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
+            if sent.task == "stop" and sent.node in joining and sent.action.may_outlive_transition:
+                self.ctx.log("info", f"{sent.action.key} on {sent.node} waits for its node to report it when joining")
+                sent.awaited = False
+        self.advance()
 
     def stop(self) -> None:
         """Abandon the transition when this node resigns as DC. Actions already sent keep running."""
         self._drop_timers()
         self.graph = Transition.empty()
         self._dismissed.clear()
-        self.slow_remotes.clear()
+        self.in_flight.resign()
         self.holds.current.clear()
         self.failing.clear()
         self.active = False
@@ -176,11 +182,9 @@ class TransitionEngine:
         recovery meanwhile. Neither do fence devices, whose start may queue behind the fencing, slow remote connections
         or inherited operations.
         """
-        if self.graph.unawaited and self.graph.completion is Completion.DONE:
+        if self.graph.held and self.graph.completion is Completion.DONE:
             return True
-        pending = [
-            a for a in self.graph.pending() if not (self.slow_remotes.is_late(a) or a.id in self.graph.unawaited)
-        ]
+        pending = list(filter(self.in_flight.is_awaited, self.graph.pending()))
         if self.graph.completion is not Completion.RESTART:
             return bool(pending)
         fences = any(action.removes_node for action in pending)
@@ -205,8 +209,10 @@ class TransitionEngine:
         graph = self.graph
         self._drop_timers()
         graph.complete = True
+        # Other unfinished actions reach the next scheduler input through the CIB or their node's join.
+        self.in_flight.remove(SentAction, lambda sent: not sent.action.connects)
         incomplete = len(graph.incomplete())
-        foreseen = graph.put_off or graph.unawaited or self.slow_remotes.find_repeated_starts(graph)
+        foreseen = graph.put_off or graph.held or self.slow_remotes.find_repeated_starts(graph)
         if incomplete and graph.abort_priority <= 0 and not foreseen:
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
@@ -257,8 +263,10 @@ class TransitionEngine:
         request = _with_key(action.element, self._key(action))
         message = self._invocation("lrm_invoke", "lrmd", action, request)
         seconds = (action.timeout_ms + action.start_delay_ms) / 1000 if action.timeout_ms > 0 else 0.0
-        self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds + self.graph.cluster_delay))
-        self.slow_remotes.fired(action, self._key(action), seconds + self.graph.cluster_delay)
+        period = self._start_timer(action, seconds + self.graph.cluster_delay)
+        sent = SentAction(action.node, action.resource_id, action.task, period, action, self._key(action))
+        self.in_flight[SentAction][action] = sent
+        self.slow_remotes.fired(sent)
         if action.no_wait:
             self.confirm(action)
         if self._is_local(action):
@@ -266,6 +274,10 @@ class TransitionEngine:
             self._local(message)
         else:
             self.ctx.send(message, to=action.runs_on, to_daemon="lrmd")
+
+    def _start_timer(self, action: Action, seconds: float) -> Period:
+        self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds))
+        return Period(self.ctx.now, self.ctx.now + seconds)
 
     def _fire_cluster(self, action: Action) -> None:
         if action.task == "stonith":
@@ -312,6 +324,7 @@ class TransitionEngine:
     def confirm(self, action: Action) -> None:
         """Mark the action as finished or abandoned, and cancel its timer."""
         self.graph.confirm(action)
+        self.in_flight[SentAction].pop(action, None)
         self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
 
     # Timeouts and node changes
@@ -319,13 +332,13 @@ class TransitionEngine:
     def action_timeout(self, action_id: int) -> None:
         """Fail an action that got no result in time, and record the timeout in the CIB."""
         action = self.graph.actions.get(action_id)
-        if action is None or action.confirmed or self.graph.complete:
+        if action is None or not self.owns(action) or action not in self.in_flight[SentAction]:
             return
         if self.ctx.held:
-            self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action_id}", self.graph.cluster_delay))
+            self.in_flight[SentAction][action].period = self._start_timer(action, self.graph.cluster_delay)
             return
         self.ctx.log("error", f"{action.key} on {action.node}: timed out waiting for the result")
-        self.graph.confirm(action)
+        self.confirm(action)
         self.graph.fail(action)
         self._record_lost(action)
         self.graph.abort(INFINITY, Completion.RESTART, "Action lost")
@@ -391,7 +404,7 @@ class TransitionEngine:
     def check_slow_remotes(self) -> None:
         """Abort the transition if it is waiting only for unresponsive remote nodes."""
         if self.slow_remotes.give_up() and not self.graph.complete:
-            if all(map(self.slow_remotes.is_late, self.graph.pending())):
+            if not any(map(self.in_flight.is_awaited, self.graph.pending())):
                 self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes are not responding")
             self.advance()
 
@@ -411,6 +424,9 @@ class TransitionEngine:
         """Raise AssertionError if the engine's state is inconsistent."""
         assert not self._advancing, "the graph is being walked between two inputs"
         self.graph.check_invariants()
+        sent = [row.action for row in self.in_flight[SentAction].values() if row.awaited or self.owns(row.action)]
+        pending = [action for action in self.graph.pending() if action.kind == "rsc_op" and self.owns(action)]
+        assert sent == pending, "the operations in flight do not match the transition's pending actions"
         for action in self.graph.actions.values():
             assert action.executed or not action.confirmed or action.failed, (
                 f"{action.key} was confirmed without being executed"

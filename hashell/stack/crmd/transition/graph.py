@@ -17,7 +17,7 @@ from enum import IntEnum
 from lxml import etree
 
 from hashell.model.query.agents import read_agent
-from hashell.model.values.scalars import integer, integer_of, scan_integer
+from hashell.model.values.scalars import integer, integer_of, is_true, scan_integer
 from hashell.model.values.scores import INFINITY, score
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
 from hashell.stack.crmd.options import parse_seconds
@@ -40,7 +40,7 @@ class GraphError(ValueError):
     """The scheduler's answer is not a usable graph."""
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Action:
     """One action of a transition graph. Times are in ms; `router` is the connection host of a remote node."""
 
@@ -56,7 +56,6 @@ class Action:
     executed: bool = False
     confirmed: bool = False
     failed: bool = False
-    asked_at: float = 0.0  #: when fencing was requested, seconds of the monotonic clock
     resource_id: str = field(init=False, default="")  # '' if this is not a resource action
     # Throttling category: "device" for fence devices, "connection" for remote connections, otherwise "".
     counted_as: str = field(init=False, default="")
@@ -103,6 +102,12 @@ class Action:
     def removes_node(self) -> bool:
         """Whether the action fences a node, as opposed to unfencing it."""
         return self.task == "stonith" and self.fencing != "on"
+
+    @property
+    def may_outlive_transition(self) -> bool:
+        """Whether a transition may end without this resource action, because no clone notifications must follow."""
+        notifies = self.task == "notify" or is_true(self.attributes.get("CRM_meta_notify"))
+        return self.kind == "rsc_op" and (self.task in ("monitor", "start", "promote") or not notifies)
 
     @property
     def counts_toward_limit(self) -> bool:
@@ -207,8 +212,7 @@ class Transition:
     complete: bool = False
     setback: bool = False  # an action has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
-    # Actions that do not delay a newer transition. Unfired ones never fire; results of the others cause an abort.
-    unawaited: set[int] = field(default_factory=set)
+    held: set[int] = field(default_factory=set)  # actions that never fire, and wait for a newer transition
     put_off: bool = False  # a node postponed a start, which delays only its dependents
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  # running operations, by the node they count against
@@ -330,7 +334,7 @@ class Transition:
         """Return whether a ready synapse is to be skipped: already handled, held back, aborted or after a failure."""
         if synapse.executed or synapse.confirmed or synapse.failed:
             return True
-        if self.unawaited and any(action.id in self.unawaited for action in synapse.actions):
+        if self.held and any(action.id in self.held for action in synapse.actions):
             return True
         return synapse.in_vain or synapse.priority < self.abort_priority and synapse.is_real
 

@@ -52,7 +52,7 @@ class Results:
                 self.te.restart("Foreign event")
             return
         action = self.te.graph.actions.get(key.action) if key.transition == self.te.graph.id else None
-        if action is not None and action.id in self.te.graph.unawaited:
+        if action is not None and action.id in self.te.graph.held:
             action = None
         if action is None or action.confirmed or self.te.graph.complete:
             self._handle_late_result(node_id, element, key, status, known=action)

@@ -10,7 +10,6 @@ resources do, because they may still be active there.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from lxml import etree
 
@@ -21,6 +20,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import CONTAINER
 from hashell.stack.crmd.target_role import force_stopped_role
 from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.effects import SetTimer
 
 TIMER = "slow_remotes"
@@ -28,64 +28,44 @@ TIMER = "slow_remotes"
 _STALL_TIMEOUT = 5.0
 
 
-@dataclass(frozen=True, slots=True)
-class _Start:
-    """A remote connection's pending start action, and the monotonic time by which its result is due."""
-
-    action: Action
-    key: str
-    until: float
-    misled: bool  # the node still appeared online after its host was lost, so that state does not prove success
-
-
 class SlowRemotes:
-    """Tracks pending starts of remote connections, and which are so slow that the DC no longer waits for them."""
+    """Decides which remote connection starts are so slow that the DC no longer waits for them."""
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, in_flight: InFlightTable) -> None:
         self._ctx = context
-        self._awaited: list[_Start] = []
-        self._late: dict[str, _Start] = {}  #: by the name of the node
-        self._recorded: dict[str, str] = {}  # by node name, the key of the last start recorded as pending
+        self._in_flight = in_flight
+        self._count = 0  # awaited starts at the last check or new start
 
-    def clear(self) -> None:
-        """Forget all pending remote connection starts when this node resigns as DC."""
-        self._awaited.clear()
-        self._late.clear()
+    def _list_starts(self, *, awaited: bool) -> list[SentAction]:
+        return [sent for sent in self._in_flight[SentAction].values() if _may_stall(sent) and sent.awaited == awaited]
 
-    def fired(self, action: Action, key: str, seconds: float) -> None:
-        """Track the action if it opens a remote connection. Its result is due in `seconds`."""
-        if not action.connects or CONTAINER in action.attributes:
-            return  # a guest has only just been started and needs time to boot
-        self._late.pop(action.resource_id, None)
-        self._awaited = [start for start in self._awaited if not start.action.confirmed]
-        if not self._awaited:
-            self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
-        node = self._ctx.remote(action.resource_id)
-        self._awaited.append(_Start(action, key, self._ctx.now + seconds, node is not None and node.here))
-
-    def is_late(self, action: Action) -> bool:
-        """Return whether the action is a connection start that is no longer awaited."""
-        start = self._late.get(action.resource_id)
-        return start is not None and start.action is action
+    def fired(self, sent: SentAction) -> None:
+        """Watch the progress of an action if it opens a remote connection."""
+        if _may_stall(sent):
+            node = self._ctx.remote(sent.resource)
+            sent.was_online = node is not None and node.here
+            self._count = len(self._list_starts(awaited=True))
+            if self._count == 1:
+                self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
 
     def give_up(self) -> bool:
         """Stop waiting for pending remote connections if none finished since the last check; return True if so."""
-        before = len(self._awaited)
-        self._awaited = [start for start in self._awaited if not start.action.confirmed]
-        late = self._awaited
-        if late and len(late) == before:
-            self._late |= {start.action.resource_id: start for start in late}
-            self._awaited = []
-            names = " ".join(start.action.resource_id for start in late)
+        starts = self._list_starts(awaited=True)
+        before, self._count = self._count, len(starts)
+        if starts and len(starts) == before:
+            for start in starts:
+                start.awaited = False
+            names = " ".join(start.resource for start in starts)
             self._ctx.log("notice", f"no longer waiting for {names}; connection attempts continue in the background")
             return True
-        if late:
+        if starts:
             self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
         return False
 
     def find_repeated_starts(self, graph: Transition) -> list[Action]:
         """Return a transition's starts of remote connections for which an earlier, slow start is still pending."""
-        return [action for action in graph.actions.values() if action.connects and action.resource_id in self._late]
+        stalled = {start.resource for start in self._list_starts(awaited=False)}
+        return [action for action in graph.actions.values() if action.connects and action.resource_id in stalled]
 
     def _is_empty(self, name: str) -> bool:
         node = self._ctx.remote(name)
@@ -96,10 +76,11 @@ class SlowRemotes:
 
         If the remote node is known to run no resources, its connection also gets `target-role=Stopped`.
         """
-        for name, start in list(self._late.items()):
-            histories = list(_histories(cib, name, start.action.node))
+        for start in self._list_starts(awaited=False):
+            name = start.resource
+            histories = list(_histories(cib, name, start.node))
             if self._is_over(start, histories):
-                del self._late[name]
+                del self._in_flight[SentAction][start.action]
                 continue
             for history in histories:
                 for entry in history.iterfind("lrm_rsc_op"):
@@ -109,16 +90,21 @@ class SlowRemotes:
                 if self._is_empty(name):
                     force_stopped_role(element)
 
-    def _is_over(self, start: _Start, histories: list[etree._Element]) -> bool:
-        node, host = self._ctx.remote(start.action.resource_id), self._ctx.peers.get(start.action.node)
-        came = node is None or (node.here and not start.misled)
-        if came or host is None or not host.active or self._ctx.now > start.until:
+    def _is_over(self, start: SentAction, histories: list[etree._Element]) -> bool:
+        node, host = self._ctx.remote(start.resource), self._ctx.peers.get(start.node)
+        came = node is None or (node.here and not start.was_online)
+        if came or host is None or not host.active or not start.is_expected(self._ctx.now):
             return True
-        answers = [entry for history in histories for entry in history if entry.get("transition-key") == start.key]
+        answers = [op for history in histories for op in history if op.get("transition-key") == start.transition_key]
         if not answers:  # where a record was cleaned up, no result will take its place
-            return self._recorded.get(start.action.resource_id) == start.key
-        self._recorded[start.action.resource_id] = start.key
+            return start.recorded
+        start.recorded = True
         return any(integer_of(entry, "op-status") != ExecStatus.PENDING for entry in answers)
+
+
+def _may_stall(sent: SentAction) -> bool:
+    """Return whether the action connects to a remote node other than a guest node, which needs time to boot."""
+    return sent.action.connects and CONTAINER not in sent.action.attributes
 
 
 def _histories(cib: etree._Element, name: str, host: str) -> Iterator[etree._Element]:

@@ -59,11 +59,11 @@ def test_the_count_of_a_failure_is_no_reason_to_write_it_again() -> None:
     world.start(*world.machines)
     world.run_until(world.settled, 60)
     core = world.hosts[2].core
-    core.lrm.join_results.begin()
+    core.lrm.confirm()
     core.lrm.state.resources["a"] = service = Resource("a", AgentId("ocf", "heartbeat", "Dummy"))
     for action in ("monitor", "start"):
         failed = Operation("a", action, 0, "1:1:0:x", OperationResult(1, ExecStatus.DONE))
-        core.lrm.join_results.note(service, failed, "test")
+        core.lrm._write(service, failed, "test")
     asked = len(world.requests)
     for inner, written in (("transient_attributes[@id='2']", 0), ("lrm[@id='2']/lrm_resources", 2)):
         path = f"/cib/status/node_state[@id='2']/{inner}"

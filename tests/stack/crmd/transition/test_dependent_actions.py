@@ -16,6 +16,7 @@ from hashell.stack.crmd.transition.dependent_actions import (
     find_possible_dependents,
 )
 from hashell.stack.crmd.transition.graph import unpack
+from hashell.stack.crmd.transition.in_flight import InFlightTable
 from tests.simulation.policy import decide
 
 NODES = ("n1", "n2", "n3")
@@ -163,7 +164,7 @@ def test_a_cloned_group_that_nothing_ties_to_it_does_not_wait() -> None:
 
 
 def test_no_standing_order_builds_on_it() -> None:
-    assert ("n1", "x") in find_unsafe_starts(cluster(R, BESIDE, ONE, "r"), ())
+    assert ("n1", "x") in find_unsafe_starts(cluster(R, BESIDE, ONE, "r"), InFlightTable())
 
 
 @pytest.mark.parametrize("notify", ["false", "true"])

@@ -9,8 +9,9 @@ from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.lease_policy.dependency_chains import find_reachable
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.delayed_actions import Interlocks
 from hashell.stack.crmd.transition.graph import unpack
+from hashell.stack.crmd.transition.in_flight import InFlightTable
+from hashell.stack.crmd.transition.interlocks import Interlocks
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependent_actions import (
     BESIDE,
@@ -32,10 +33,10 @@ HOME = prefers("r", "n1")
 def done_now(question: etree._Element) -> set[str]:
     """The changes that the DC orders before the stop has ended, as "task resource node"."""
     SchedulerInputPreparer().prepare(question, ())
-    holds = Interlocks(Context(1, "n1"))
+    holds = Interlocks(Context(1, "n1"), InFlightTable())
     holds.read(question)
     graph = unpack(decide(question, 1))
-    second = holds.inherited.dependency_input(graph)
+    second = holds.dependency_input(graph)
     held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
     late = find_reachable((action.id for action in held), graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"

@@ -242,7 +242,7 @@ class RemoteNodeManager:
 
     def dropped(self, connection: Connection) -> None:
         """Fail the operations that were pending on a closed connection."""
-        self._executor(connection.name).end()
+        self._executor(connection.name).end(displaced=connection.displaced)
 
     # -- remote node state -----------------------------------------------------------------------------------
 

@@ -66,8 +66,11 @@ class RemoteExecutor(NodeExecutor):
         else:
             super().result(done)
 
-    def end(self) -> None:
-        """Fail all pending operations after a disconnect."""
+    def end(self, *, displaced: bool = False) -> None:
+        """Fail all pending operations after a disconnect.
+
+        A displaced host reports the failures only to their requesters, because the new host owns the node's history.
+        """
         if not self.connected:
             return
         self.connected, self._early = False, None
@@ -78,6 +81,7 @@ class RemoteExecutor(NodeExecutor):
             resource = self.state.resources.get(op.resource)
             if resource is None or op.key not in resource.recurring:
                 op.result = OperationResult(1, ExecStatus.NOT_CONNECTED, _DROPPED, run_time=now, change_time=now)
+                op.removed |= displaced
                 self._finish(token, op)
         self.state.running.clear()
         self._askers.clear()

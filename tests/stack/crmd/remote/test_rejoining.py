@@ -180,3 +180,14 @@ def test_a_returning_host_closes_a_superseded_connection_before_it_fails(connect
     world.run(10)
     assert not any("r1" in host.fencing for host in world.hosts.values())
     assert world.settled() and len(remote.links) == 1 and "d_stop_0" not in remote.operations
+
+
+def test_a_displaced_host_records_only_the_failure_of_its_connection() -> None:
+    world, remote = cluster()
+    world.fence_time, remote.slow = 1000.0, True
+    world.configure("resources", _ROLE.format("Stopped"))
+    world.run_until(lambda: "d_stop_0" in remote.operations, 10)
+    world.hosts[1].do(lambda core: core.remote_taken_over("r1", world.now))
+    world.run(2)
+    assert "d_last_failure_0" not in records(world, "r1", "d")
+    assert any("r1" in host.fencing for host in world.hosts.values())  # no cluster node has taken over

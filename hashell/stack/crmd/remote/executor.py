@@ -148,4 +148,5 @@ def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
     if ours.get("transition-key") == theirs.get("transition-key"):
         return integer_of(ours, "call-id") >= 0 and ours.get("transition-magic") != theirs.get("transition-magic")
     is_ours = ours.get("on_node") == theirs.get("on_node")
-    return is_ours or 0 <= integer_of(theirs, "call-id") < integer_of(ours, "call-id")
+    is_abandoned = integer_of(theirs, "op-status") == ExecStatus.PENDING  # a former host will report no result
+    return is_ours or is_abandoned or 0 <= integer_of(theirs, "call-id") < integer_of(ours, "call-id")

@@ -191,3 +191,13 @@ def test_a_displaced_host_records_only_the_failure_of_its_connection() -> None:
     world.run(2)
     assert "d_last_failure_0" not in records(world, "r1", "d")
     assert any("r1" in host.fencing for host in world.hosts.values())  # no cluster node has taken over
+
+
+def test_a_join_replaces_the_pending_entry_of_a_former_host() -> None:
+    world, _ = cluster()
+    before = records(world, "r1", "d")
+    (entry,) = world.cib.xpath("status/node_state[@uname='r1']//lrm_rsc_op[@id='d_last_0']")
+    entry.attrib.update({"on_node": "n2", "call-id": "-1", "op-status": "-1", "rc-code": "193"})
+    entry.attrib.update({"operation": "stop", "transition-key": "9" + entry.get("transition-key")})
+    join_anew(world)
+    assert records(world, "r1", "d") == before

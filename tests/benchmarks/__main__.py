@@ -11,11 +11,13 @@ import sys
 
 from tests.benchmarks import (
     agenttools,
+    client_outage,
     executor,
     failover,
     monitor,
     remotes,
     ring,
+    running_cost,
     scheduler,
     serve,
     shell,
@@ -41,6 +43,8 @@ def main() -> int:
         "agenttools": agenttools.main,
         "failover": failover.main,
         "takeover": takeover.main,
+        "client_outage": client_outage.main,
+        "running_cost": lambda _runs: running_cost.main(),
         "web": web.main,
         "remotes": lambda _runs: remotes.main(),
     }

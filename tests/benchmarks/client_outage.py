@@ -1,0 +1,138 @@
+"""The outage that a polling client sees after a network dropout or a power loss, beside Pacemaker and keepalived.
+
+hashell runs with token 300, Pacemaker with Corosync's default of 3000, and keepalived with 0.1 s advertisements.
+"""
+
+from __future__ import annotations
+
+import statistics
+import subprocess
+import time
+from dataclasses import dataclass
+from itertools import pairwise
+
+from tests.lab.harness import extras, peerlab, visited
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.visited import ADDRESS, NGINX, WARM, Ring, VisitedLab
+
+_VISITS = peerlab.HOME / "visits"
+_NODES = (1, 2, 3)
+_DROPOUT_SECONDS = (0.5, 1.0, 2.0)
+_CALM_SECONDS = 5.0  # before a fault, so that failover plans are ready
+_OBSERVED_SECONDS = 20.0  # after a dropout, to include late restarts and fencing
+_KEEPALIVED_CONF = """vrrp_instance web {{
+    version 3
+    interface eth0
+    virtual_router_id 7
+    advert_int 0.1
+    priority {priority}
+    virtual_ipaddress {{
+        {address}/24
+    }}
+}}
+"""
+
+
+@dataclass(frozen=True)
+class _Outage:
+    seconds: float
+    side_effects: str = ""
+
+
+def main(runs: int) -> int:
+    """Measure the three stacks and print the table."""
+    if why := peerlab.missing():
+        print(f"skipped the client outage benchmark: {why}")
+        return 0
+    hashell = _measure_cluster(300, runs, real=False)
+    pacemaker = _measure_cluster(3000, runs, real=True)
+    keepalived = _measure_keepalived(runs)
+    print(f"\nlongest gap between answers, in seconds; dropouts once, losses as the median of {runs}")
+    print(f"{'':<38} {'hashell':>8} {'peer':>8} {'ratio':>7}  restarted/fenced (hashell, peer)")
+    for fault, outage in hashell.items():
+        print(_format_row(f"{fault}, Pacemaker", outage, pacemaker[fault]))
+    print(_format_row("power loss, keepalived (cut link)", hashell["power loss"], keepalived))
+    print(f"load average {visited.load():.1f}")
+    return 0
+
+
+def _format_row(name: str, hashell: _Outage, peer: _Outage) -> str:
+    times = f"{hashell.seconds:8.2f} {peer.seconds:8.2f} {hashell.seconds / peer.seconds:7.2f}"
+    return f"{name:<38} {times}  {hashell.side_effects} {peer.side_effects}".rstrip()
+
+
+def _measure_cluster(token_ms: int, runs: int, *, real: bool) -> dict[str, _Outage]:
+    with VisitedLab.up(Ring("knet", token_ms), WARM, real=real) as lab:
+        outages = {f"{seconds} s dropout": _measure_dropout(lab, seconds) for seconds in _DROPOUT_SECONDS}
+        gaps = []
+        for _ in range(runs):
+            lab.restore()
+            time.sleep(_CALM_SECONDS)
+            gaps.append(lab.lose(lab.active()).gap)
+            print(f"  token {token_ms}, power loss: {gaps[-1]:.2f} s", flush=True)
+    return outages | {"power loss": _Outage(statistics.median(gaps))}
+
+
+def _measure_dropout(lab: VisitedLab, seconds: float) -> _Outage:
+    lab.restore()
+    time.sleep(_CALM_SECONDS)
+    servers = [host.read("/run/nginx.pid") for host in lab.nodes]
+    began, fenced_before = time.monotonic(), len(lab.power.asked)
+    _set_isolation("on")
+    time.sleep(seconds)
+    _set_isolation("off")
+    time.sleep(_OBSERVED_SECONDS)
+    gap, fenced = _find_longest_gap(began), len(lab.power.asked) - fenced_before
+    lab.restore()
+    restarted = sum(host.read("/run/nginx.pid") != pid for host, pid in zip(lab.nodes, servers, strict=True))
+    print(f"  token {lab.ring.token}, {seconds} s dropout: {gap:.2f} s", flush=True)
+    return _Outage(gap, f"{restarted}/{fenced}")
+
+
+def _set_isolation(state: str) -> None:
+    """Switch the isolation of the nodes from each other "on" or "off". The client still reaches each of them."""
+    batch = "".join(f"link set dev {peerlab.PREFIX}v{number} isolated {state}\n" for number in _NODES)
+    subprocess.run(["bridge", "-batch", "-"], input=batch, text=True, check=True)
+
+
+def _measure_keepalived(runs: int) -> _Outage:
+    peerlab.down()
+    try:
+        for number in _NODES:
+            _start_keepalived(Host(number))
+        gaps = []
+        with visited._visitor(_VISITS, *visited.CLOSE):
+            for _ in range(runs):
+                _wait_for_answer("node1")
+                time.sleep(_CALM_SECONDS)
+                began = time.monotonic()
+                peerlab.peerlab("cut", "1")
+                _wait_for_answer("node2")
+                gaps.append(_find_longest_gap(began))
+                peerlab.peerlab("heal", "1")
+        return _Outage(statistics.median(gaps))
+    finally:
+        peerlab.down()
+
+
+def _start_keepalived(host: Host) -> None:
+    peerlab.peerlab("host", str(host.number), f"{extras.keepalived_layer()}:{peerlab.HOME / 'image-trixie'}")
+    host.write("/etc/nginx/nginx.conf", NGINX % host.name)
+    conf = _KEEPALIVED_CONF.format(priority=160 - 10 * host.number, address=ADDRESS)
+    host.write("/etc/keepalived/keepalived.conf", conf)
+    host.run("sh", "-c", "(nginx && keepalived --vrrp) >/dev/null 2>&1", check=True)
+
+
+def _wait_for_answer(name: str) -> None:
+    wait_for(f"an answer from {name}", lambda: [visit.host for visit in _read_visits()[-1:]] == [name], 30)
+
+
+def _read_visits() -> list[visited.Visit]:
+    return visited._noted(_VISITS.read_text().rpartition("\n")[0].splitlines())
+
+
+def _find_longest_gap(since: float) -> float:
+    """Return the longest time without an answer from `since` until now."""
+    now = time.monotonic()
+    times = sorted([since, now, *(visit.answered for visit in _read_visits() if since < visit.answered < now)])
+    return max(later - earlier for earlier, later in pairwise(times))

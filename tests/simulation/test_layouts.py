@@ -82,3 +82,37 @@ def test_fencing_a_healthy_remote_node_is_a_violation(with_remote: ClusterScenar
         cluster.net.run(5.0)
 
     assert "far is fenced" in Copy(fence).result()[1]
+
+
+def test_a_node_without_quorum_does_not_fence_the_remote_node(with_remote: ClusterScenario) -> None:
+    def isolate() -> None:
+        cluster = with_remote.cluster
+        host = cluster.remote.sockets[0].node
+        isolated = next(node for node in cluster.nodes.values() if node is not host and node.machine.active)
+        cluster.power.failing, cluster.slow = 1.0, 0.0
+        ban = f'<rsc_location id="ban" rsc="{cluster.remote.name}" node="{isolated.name}" score="-INFINITY"/>'
+        cluster.configure(host.id, "constraints", ban)  # the isolated node cannot recover the connection
+        cluster.net.run(1.0)
+        cluster.judge.touch(isolated.id)
+        cluster.net.partition(tuple(id for id in cluster.nodes if id != isolated.id))
+        cluster.net.run(6.0)
+        assert not isolated.machine.active
+        assert all(op.target != cluster.remote.name for op in isolated.processes["stonithd"].core.history.ops.values())
+        with_remote.peace()
+
+    assert Copy(isolate).result()[1] == ""
+
+
+def test_a_stop_that_fails_in_isolation_does_not_ban_the_remote_resource(with_remote: ClusterScenario) -> None:
+    def isolate_until_timeout() -> None:
+        cluster = with_remote.cluster
+        former = cluster.remote.sockets[0].node
+        cluster.power.failing = 1.0
+        cluster.judge.touch(former.id)
+        cluster.net.partition(tuple(id for id in cluster.nodes if id != former.id))
+        cluster.net.run(16.0)
+        cluster.net.heal()
+        assert not cluster.net.run_until(lambda: JOB not in cluster.remote.active, 6.0)
+        with_remote.peace()
+
+    assert Copy(isolate_until_timeout).result()[1] == ""

@@ -70,6 +70,13 @@ class Fencing:
             self._write_remote(action.node)
             self._confirm(action)
             return
+        if remote is not None and action.removes_node and not self._may_fence_remotes():
+            self.ctx.log("notice", f"not fencing the remote node {action.node}: this partition has no quorum")
+            self.te.graph.fail(action)
+            self.te.confirm(action)
+            self.te.graph.abort(0, Completion.WAIT, "No quorum to fence a remote node")
+            self.te.advance()
+            return
         if earlier := self._find_pending_request(action):
             earlier.action = action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
@@ -86,6 +93,13 @@ class Fencing:
             EventId.FENCING_REQUESTED.create(node=action.node, action=kind),
         )
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
+
+    def _may_fence_remotes(self) -> bool:
+        """Return whether this partition has quorum, or a `no-quorum-policy` that fences without it.
+
+        The scheduler regards a remote node as a member of every partition, although the majority may be using it.
+        """
+        return self.ctx.have_quorum or self.ctx.options.no_quorum_policy in ("ignore", "fence", "suicide")
 
     def is_wanted(self, token: int) -> bool:
         """Return whether a delayed fencing request should still be sent, as the node may have rejoined."""

@@ -169,6 +169,8 @@ class Results:
         refused = status == ExecStatus.INVALID and element.get("crm-debug-origin") == DIRECT
         if refused or status == ExecStatus.CANCELLED:
             return
+        if status == ExecStatus.NOT_CONNECTED and self.ctx.remote(node.name) is not None:
+            return  # the connection failed; after a merge, the count would ban the resource from a healthy node
         task, interval = element.get("operation", ""), element.get("interval", "0")
         if interval == "0" and task not in ("promote", "demote", "start", "stop") and not outside:
             return

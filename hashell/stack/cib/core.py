@@ -72,6 +72,7 @@ _DIGEST_SECONDS = 5.0
 _EXIT_SECONDS = 10.0
 _PATCH_DIGEST_SECONDS = 60.0
 _IGNORED_DIFFS = 5
+_ADOPTION_PING = 2_000_000_000  # the ping id that asks whether the peers have adopted this node's CIB
 #: Clients that write during a failover, which must not depend on a disk. Agents call crm_attribute when they promote.
 _FAILOVER_CLIENTS = (*CONTROLLER_NAMES, "crm_attribute")
 _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation", "cib_diff_notify", messages.LEFT)
@@ -119,6 +120,7 @@ class CibCore:
         self._commits = Commits(node, self._release)
         self._issuer = replication_receipts.ReceiptIssuer()
         self._is_provisional = is_provisional
+        self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
         self._list_discarded = list_discarded
         self._knows_terms = {node}  #: members that raise terms themselves
         self._user_admin_epoch = 0
@@ -239,6 +241,7 @@ class CibCore:
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
         self.members = list(names)
+        self._adoption_digests = None
         self._issuer.answered.clear()
         self._transfers.retain_senders(() if fallen else names)  # a node that left may already be back
         if self.stopping and len(self.members) < 2:
@@ -456,7 +459,7 @@ class CibCore:
         before, after = CibVersion.of(previous), CibVersion.of(self.document)
         effects = self._follow_term(element, before, after)
         if request.is_update and request.is_full_replace:
-            effects += self._finish_merge(previous, is_replaced=outcome.config_changed)
+            effects += self._finish_merge(previous, request.source or "", is_replaced=outcome.config_changed)
         elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
             self._is_provisional |= not self._commits.partition.has_majority
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
@@ -547,13 +550,16 @@ class CibCore:
             self._user_admin_epoch = after.admin_epoch
         return []
 
-    def _finish_merge(self, previous: etree._Element, *, is_replaced: bool) -> list[Effect]:
+    def _finish_merge(self, previous: etree._Element, sender: str, *, is_replaced: bool) -> list[Effect]:
         """After a CIB sync from a peer, back up overwritten local changes and recheck unacknowledged ones.
 
         The previous configuration is backed up only if it was marked as provisional.
         """
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
-        if is_replaced or self._commits.partition.has_majority:
+        if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
+            self._adoption_digests = {}
+            effects.append(SendPeer(messages.ping(_ADOPTION_PING), None))
+        elif is_replaced or self._commits.partition.has_majority:
             self._is_provisional = False
         if previous is not self.document and replication_receipts.compute_fingerprint(
             previous
@@ -561,6 +567,17 @@ class CibCore:
             self._commits.partition.base_term = CibVersion.of(self.document).admin_epoch
             effects += self._commits.recheck(self.document)
         return effects
+
+    def _confirm_adoption(self, sender: str, digest: str | None) -> list[Effect]:
+        """Record a member's digest, and clear the provisional mark once all members of a majority agree."""
+        digests = self._adoption_digests
+        if digests is None:
+            return []
+        digests[sender] = digest
+        if not self._commits.partition.has_majority or any(digests.get(name, "") != digest for name in self.members):
+            return []
+        self._is_provisional, self._adoption_digests = False, None
+        return [self._write()]
 
     def _correct_stale_sender(self, request: CibRequest) -> list[Effect]:
         """Send the local CIB to a peer that distributed a CIB with a lower `admin_epoch`.
@@ -614,6 +631,8 @@ class CibCore:
     def _ping_reply(self, sender: str, element: etree._Element) -> list[Effect]:
         holder = element.find("cib_calldata")
         answer = holder.find("ping_response") if holder is not None else None
+        if answer is not None and answer.get("cib_ping_id") == str(_ADOPTION_PING):
+            return self._confirm_adoption(sender, answer.get("digest"))
         if answer is None or self._is_us(sender):
             return []
         root = answer.find("cib_calldata/cib")

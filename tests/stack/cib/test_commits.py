@@ -248,3 +248,28 @@ def test_saved_cib_is_accepted_if_only_the_term_has_advanced(net, op, since, rc)
         node.call(node.client(), "cib_modify", '<cib admin_epoch="100"/>')
     assert node.call(node.client(), op, compact(saved))[0] == rc
     assert has(net["n2"].core.document, "new") == (rc == 0)
+
+
+def test_configuration_is_saved_if_it_loses_after_its_own_sync_was_rejected():
+    net = Cluster(2)
+    for name in ("n1", "n2"):
+        net.form(name, is_quorate=True)
+        net.create(net[name], f"on-{name}")
+    winner, loser = net.all["n1"], net.all["n2"]
+    winner.core.document.set("num_updates", "50")
+    net.form("n1", "n2")
+    for node in (loser, winner):
+        node.ask(node.client("crmd"), "cib_sync", call=9)
+        net.settle()
+    assert [has(cib, "on-n2") for cib in loser.discarded] == [True]
+
+
+def test_configuration_that_all_members_adopted_is_no_longer_provisional(net):
+    net.form("n3")
+    net.create(net["n3"], "alone")
+    net.join("n3", "n1", "n2")
+    net.form("n1", "n2")
+    net.create(net["n1"], "db")
+    net.join("n1", "n2", "n3")
+    assert has(net["n3"].core.document, "alone") and has(net["n3"].core.document, "db")
+    assert not net["n3"].discarded

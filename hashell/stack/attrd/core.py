@@ -105,7 +105,7 @@ class AttrdCore:
         task = element.get("task", "")
         handler = self._handlers.get(task)
         if handler is None:
-            text = f"refused a request with the unknown task {quote_for_log(task)}"
+            text = f"refused an attribute request with the unknown task {quote_for_log(task)}"
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element, now)
 
@@ -154,12 +154,14 @@ class AttrdCore:
                 return [LogLine("warning", text), AckClient(ack.client_id, ack.request_id, ExitCode.INVALID_PARAM)]
             if part.get("task") not in _UPDATES:
                 problems.append(
-                    LogLine("error", f"ignored task {quote_for_log(part.get('task', ''))} in a batch of updates")
+                    LogLine(
+                        "error", f"ignored unsupported task {quote_for_log(part.get('task', ''))} in an attribute batch"
+                    )
                 )
             elif part.get("attr_regex") or part.get("attr_name"):
                 updates += expand_update(part, self.table, self.node, self._ids())
             else:
-                problems.append(LogLine("error", "ignored an update without attribute name and pattern"))
+                problems.append(LogLine("error", "ignored an attribute update that has neither a name nor a pattern"))
         point = element.get("attr_sync_point", "")
         if not updates or point not in ("local", "cluster") or self.table.protocol() < _CONFIRM_PROTOCOL:
             return [ack, *problems, *(self._send(update) for update in updates)]
@@ -240,7 +242,7 @@ class AttrdCore:
             self._drop_host(element.get("attr_host", ""))
         else:
             effects.append(
-                LogLine("error", f"ignored a message from {sender} with the unknown task {quote_for_log(task)}")
+                LogLine("error", f"ignored an attrd message from {sender} with the unknown task {quote_for_log(task)}")
             )
         return effects
 
@@ -276,7 +278,7 @@ class AttrdCore:
         name = part.get("attr_name") or outer.get("attr_name")
         task = part.get("task") or outer.get("task", "")
         if not name:
-            return [LogLine("warning", "ignored an update without attribute name")]
+            return [LogLine("warning", "ignored an attribute update from a peer: it has no attribute name")]
         attribute = self.table.get(name)
         if attribute is None:
             if task == "update-delay":

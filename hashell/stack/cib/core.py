@@ -154,7 +154,7 @@ class CibCore:
         """Handle a local client's request, taking ownership of `element`."""
         client = self.clients.get(client_id)
         if client is None:
-            return [LogLine("warning", f"ignored a request from unknown client {client_id}")]
+            return [LogLine("warning", f"ignored a CIB request from unknown client {client_id}")]
         op = element.get("cib_op", "")
         if op == "register":
             client.name = element.get("cib_clientname") or client.name
@@ -169,7 +169,7 @@ class CibCore:
         if kind is None or options & CallOption.TRANSACTION:
             why = "is not known" if kind is None else "may not be sent with the transaction option"
             log = LogLine(
-                "warning", f"refused a request from {client.name or client_id}: operation {quote_for_log(op)} {why}"
+                "warning", f"refused a CIB request from {client.name or client_id}: operation {quote_for_log(op)} {why}"
             )
             rc = Rc.EOPNOTSUPP if kind is None else Rc.EINVAL
             return [log, *self._answer(element, rc, None)]
@@ -278,7 +278,9 @@ class CibCore:
         op = element.get("cib_op", "")
         kind = operation_kind(op)
         if kind is None:
-            return [LogLine("warning", f"ignored a message from {sender}: operation {quote_for_log(op)} is not known")]
+            return [
+                LogLine("warning", f"ignored a CIB message from {sender}: operation {quote_for_log(op)} is not known")
+            ]
         answered = element.get("cib_isreplyto")
         for_us = answered is not None and self._is_us(answered)
         if op == "cib_replace":
@@ -544,7 +546,7 @@ class CibCore:
             return []
         if admin_epoch_term.is_increment(element):
             self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
-            return [LogLine("info", f"the CIB's term (admin_epoch) is now {after.admin_epoch}")]
+            return [LogLine("info", f"the CIB's admin_epoch was automatically raised to {after.admin_epoch}")]
         self._commits.partition.base_term = after.admin_epoch
         if element.get("cib_update") != "true":
             self._user_admin_epoch = after.admin_epoch
@@ -668,7 +670,10 @@ class CibCore:
     def timer(self, name: str, now: float) -> list[Effect]:
         """Handle the expiry of timer `name`."""
         if name == EXIT_TIMER and self.stopping:
-            return [LogLine("warning", "no peer answered the exit notification"), Exit(ExitCode.OK)]
+            return [
+                LogLine("warning", "no peer acknowledged this CIB manager's shutdown; exiting anyway"),
+                Exit(ExitCode.OK),
+            ]
         if name == TICK_TIMER:
             return self._commits.tick()
         if name == SETTLE_TIMER:
@@ -696,7 +701,7 @@ class CibCore:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)] if for_us and self.stopping else []
         answer = etree.Element("cib-reply", t="cib", cib_op="cib_shutdown_req", cib_callopt="0", cib_rc="0")
         answer.set("cib_isreplyto", sender)
-        return [LogLine("info", f"the CIB manager of {sender} is leaving"), SendPeer(answer, sender)]
+        return [LogLine("info", f"the CIB manager of {sender} is shutting down"), SendPeer(answer, sender)]
 
     def _is_us(self, name: str) -> bool:
         return name.lower() == self.node.lower()

@@ -43,7 +43,10 @@ class LegacyResyncs:
     def begin(self, peer: str, cib: etree._Element) -> list[Effect]:
         version = CibVersion.of(cib)
         self._peers[peer] = _Resync(version, version)
-        return [LogLine("info", f"the CIB of {peer} is older; sending it local version {version}"), *_send(peer, cib)]
+        return [
+            LogLine("info", f"the CIB of {peer} is older; sending it the local CIB (version {version})"),
+            *_send(peer, cib),
+        ]
 
     def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
         """Check a peer's version after sending it the CIB, and raise the local epoch if it rejected the copy."""

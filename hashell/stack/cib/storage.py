@@ -357,7 +357,7 @@ class CibStorage:
             self._files.write_new("cib.tmp.xml", text, 0o600)
             self._files.write_new("cib.tmp.sig", digest_v1(written).encode(), 0o600)
             if self._files.read("cib.tmp.xml") != text:
-                raise OSError(5, "verification failed: the file differs from the data written")
+                raise OSError(5, "verification failed: the CIB file differs from the data written")
             self._files.rename("cib.tmp.xml", _LIVE)
             self._files.rename("cib.tmp.sig", _SIGNATURE)
             self._files.sync()

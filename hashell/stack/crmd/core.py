@@ -183,7 +183,7 @@ class Controller(StateMachine):
         if callback is not None:
             callback(rc, output)
         elif rc:
-            self.ctx.log("info", f"CIB request {call_id} failed with {rc}")
+            self.ctx.log("info", f"CIB request {call_id} failed with error {rc}")
 
     def cib_changed(self, notification: etree._Element, now: float) -> list[Effect]:
         """Handle a CIB change notification (`cib_diff_notify`)."""

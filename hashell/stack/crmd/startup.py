@@ -107,7 +107,7 @@ class Startup:
         if self._stop_wanted:
             return
         self._stop_wanted = True
-        self.ctx.log("notice", "shutting down")
+        self.ctx.log("notice", "the controller is shutting down")
         self.ctx.emit(SetTimer("shutdown-escalation", self.ctx.options.shutdown_escalation))
         if self.ctx.state is not State.STA or self._configured:
             self._begin_shutdown()

@@ -216,7 +216,7 @@ class StateMachine:
         active = self.ctx.peers.active()
         waiting = [p.name for p in active if p.phase is JoinPhase.NONE and p.expected != "pending"]
         names = [p.name for p in self.ctx.peers.all() if p.phase is JoinPhase.CONFIRMED]
-        self.ctx.log("info", f"join {self.join.join_id}: {len(names)} nodes joined")
+        self.ctx.log("info", f"join round {self.join.join_id}: {len(names)} nodes joined")
         if waiting:
             self.ctx.raise_input("NODE_JOIN")
 

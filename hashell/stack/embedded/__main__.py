@@ -22,7 +22,9 @@ _OFF = 2
 
 def _parse(argv: list[str]) -> argparse.Namespace:
     common = argparse.ArgumentParser(add_help=False)
-    common.add_argument("--base", type=Path, metavar="FOLDER", default=None, help="the directory with the embedded cluster's files")
+    common.add_argument(
+        "--base", type=Path, metavar="FOLDER", default=None, help="the directory with the embedded cluster's files"
+    )
     parser = argparse.ArgumentParser(
         prog="python -m hashell.stack.embedded", description="Control the nodes of an embedded cluster."
     )

@@ -279,7 +279,7 @@ class RingNode:
     def deliver(self, nodeid: int, payload: bytes) -> None:
         messages = self.packer.receive(nodeid, payload)
         if messages is None:
-            self._out.append(LogLine("warning", f"ignored a malformed message frame from node {nodeid}"))
+            self._out.append(LogLine("warning", f"ignored a malformed Totem message from node {nodeid}"))
             return
         for data in messages:
             unwrapped = unwrap_groups(data)

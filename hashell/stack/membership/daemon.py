@@ -167,11 +167,13 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
         values = {key: host.node.cmap.values.get(f"system.{key}") for key in ("sched_rr", "priority")}
         chosen = {key: str(value.python()) for key, value in values.items() if value}
         real_time = chosen.get("sched_rr", "yes") == "yes"
-        log.info("scheduling: %s", raise_priority(real_time, chosen.get("priority", "max")))
-        log.info("memory: %s", lock_memory())
+        log.info(
+            "scheduling priority of the membership daemon: %s", raise_priority(real_time, chosen.get("priority", "max"))
+        )
+        log.info("memory of the membership daemon: %s", lock_memory())
     # Scheduling latency during startup, before the priority was raised, is not representative.
     host.stalls.lateness = LatencyHistory()
-    log.info("ring daemon of node %d (%s) is up", host.node.node_id, host.facts.local.label)
+    log.info("the membership daemon of node %d (%s) is up", host.node.node_id, host.facts.local.label)
     waiting = [asyncio.ensure_future(e.wait()) for e in (stop, host.stopping)]
     await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
     for task in waiting:

@@ -233,7 +233,7 @@ class LeaseHolder:
             if until <= not_before_now():
                 reason = "silent until there is a majority"  # clients compare this text
             elif mute := lease.missing():
-                reason = f"{self.ring.name_of(mute[0])} has not announced its lease terms yet"
+                reason = f"{self.ring.name_of(mute[0])} has not announced its fencing lease settings yet"
 
         def tell() -> None:
             cmap.put_text(f"{KEYS}reason", reason)

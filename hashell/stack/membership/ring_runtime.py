@@ -230,7 +230,7 @@ class RingHost:
             self._record_rejection(error.kind, source, error.text)
             return
         except Exception as error:
-            internal_error(error, f"cannot handle a packet from {source}", data)
+            internal_error(error, f"cannot handle a cluster packet from {source}", data)
             return
         self.perform(effects)
         if self.after_token and self.node.totem.rotations != rotations:
@@ -296,7 +296,7 @@ class RingHost:
         except NameNotResolved:
             return
         except (HashellError, OSError) as error:
-            log.error("configuration not reloaded: %s", error)
+            log.error("cannot reload corosync.conf: %s", error)
             failed = str(error)
             self.perform(self.node.call(lambda: status(int(ExitCode.CONFIG), failed)))
         else:

@@ -138,7 +138,9 @@ class SchedulerDaemon(Daemon[None]):
                     try:
                         _, graph = await asyncio.to_thread(_schedule, cib, time.time(), 0)
                     except Exception:
-                        log.exception("the scheduler failed on a background request")
+                        log.exception(
+                            "the scheduler failed on a background request, such as precomputing a failover plan"
+                        )
         if client.connected:
             client.event(envelope.reply(message, graph, origin="handle_pecalc_request"))
 

@@ -125,7 +125,7 @@ def test_reload_is_followed(lab: None) -> None:
     wait_for("five votes", lambda: all((s := h.see()) and s.field("Total votes") == "5" for h in ring.hosts), 30)
     ring[1].configure(changed.replace("token: 2000", "token: words"))
     ring[2].run("corosync-cfgtool", "-R")
-    wait_for("the error in the log", lambda: "configuration not reloaded" in ring[1].log(), 30)
+    wait_for("the error in the log", lambda: "cannot reload corosync.conf" in ring[1].log(), 30)
     reports = [finished(client) for client in clients]
     assert all(r["complete"] and not r["bad"] for r in reports) and len({r["digest"] for r in reports}) == 1
     assert seen("= 2650") and ring.whole() == before

@@ -161,7 +161,7 @@ class Site:
             line
             for node in self.nodes.names
             for line in self.log(node)
-            if line.startswith(("Traceback", "  File ")) or "cannot handle a packet" in line
+            if line.startswith(("Traceback", "  File ")) or "cannot handle a cluster packet" in line
         ]
 
 

@@ -240,6 +240,6 @@ async def test_a_message_that_ends_all_is_refused_when_it_comes_again(site: Site
         seen.append(site.daemons("cib"))
     link.send(etree.Element(POISON, t="cib", cib_callid="2"))
     await site.set_property("wholesome")
-    await until("the refusal", lambda: asyncio.sleep(0, site.log().count("refused a message from node") == 2))
+    await until("the refusal", lambda: asyncio.sleep(0, site.log().count("refused a CPG message from node") == 2))
     assert site.daemons("cib") == seen[-1] and await site.online()
     await link.close()

@@ -106,7 +106,9 @@ class InheritedResources:
                 *self._executor.list_unhandled_inherited(),
             }
             if self._executor.has_unprobed() or left:
-                self.ctx.log("notice", "delaying shutdown until the DC has probed the previous controller's resources")
+                self.ctx.log(
+                    "notice", "delaying shutdown until the DC has probed resources from before the controller restart"
+                )
                 self._looks = _MAX_POLLS
                 self.ctx.emit(SetTimer(INHERITANCE_TIMER, _POLL_INTERVAL))
             else:

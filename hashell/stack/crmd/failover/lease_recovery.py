@@ -149,7 +149,9 @@ class LeaseRecovery:
             if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
                 self.lrm.mark_failed(resource, _BLOCKED_REASON)
         if rc:
-            self.ctx.log("error", f"cannot read the lease-covered resources (CIB error {rc}); not stopping any")
+            self.ctx.log(
+                "error", f"cannot determine which resources the fencing lease covers (CIB error {rc}); not stopping any"
+            )
         if self._waiting:
             self.ctx.log("notice", f"fencing lease expired: stopping {', '.join(self._waiting)}")
         self._stop_next()
@@ -164,7 +166,9 @@ class LeaseRecovery:
             more = [id for id in reversed(self._read(cib)) if id not in self._taken]
             self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
             if mute := [id for id in more if id in begun and id not in self._waiting]:
-                self.ctx.log("notice", f"stopping {', '.join(mute)}: taken over while this node was away")
+                self.ctx.log(
+                    "notice", f"stopping {', '.join(mute)}: taken over by other nodes while this node was isolated"
+                )
                 self._waiting += mute
                 for id in mute:
                     self.lrm.stop_monitoring(id)

@@ -155,7 +155,7 @@ class FailoverRunner:
         if not own:
             return
         if self.ctx.held or self.ctx.shutting_down or self.ctx.state in _BARRED:
-            self.ctx.log("notice", f"not running the failover plan in state {self.ctx.state}")
+            self.ctx.log("notice", f"not running the failover plan in controller state {self.ctx.state}")
             return
         peer = self.ctx.peers.by_id(str(node_id))
         names = ", ".join(order.resource for order in own)

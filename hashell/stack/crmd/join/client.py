@@ -51,7 +51,7 @@ class Joiner:
             self.ctx.emit(Exit(100))
             return
         if self.ctx.is_dc and dc != self.ctx.name:
-            self.ctx.raise_input("ELECTION", f"{dc} acts as DC, too")
+            self.ctx.raise_input("ELECTION", f"{dc} also claims to be the DC")
             return
         if self.ctx.dc != dc:
             self.ctx.log("info", f"DC is {dc}")

@@ -68,7 +68,9 @@ class DcJoin:
             peer.phase = JoinPhase.NONE
         for peer in self.ctx.peers.active():
             self._offer(peer)
-        self.ctx.log("info", f"join {self.join_id}: {self.ctx.peers.count(JoinPhase.WELCOMED)} offers")
+        self.ctx.log(
+            "info", f"join round {self.join_id}: sent offers to {self.ctx.peers.count(JoinPhase.WELCOMED)} nodes"
+        )
 
     def offer_one(self, message: etree._Element | None) -> None:
         """Send a join offer to the node that announced itself, and to the DC itself.
@@ -117,7 +119,9 @@ class DcJoin:
         """Accept or reject a join request, and track which node has the newest CIB."""
         peer = self.ctx.peers.get(message.get("src", ""))
         if peer is None or message.get("join_id") != str(self.join_id) or peer.phase is not JoinPhase.WELCOMED:
-            self.ctx.log("info", f"ignored join request from {message.get('src')} for round {message.get('join_id')}")
+            self.ctx.log(
+                "info", f"ignored unexpected join request from {message.get('src')} for round {message.get('join_id')}"
+            )
             return
         generation = payload(message)
         refusal = self._refusal(peer, message, generation)
@@ -161,7 +165,7 @@ class DcJoin:
         host = None if source.lower() == self.ctx.name.lower() else source
         if host:
             self._spreads = host
-            self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
+            self.ctx.log("notice", f"join round {self.join_id}: adopting the CIB of {source}, version {self.best}")
             self.ctx.cib("cib_query", "status", None, 0, partial(self._save_states_before_sync, source))
         round_number = self.join_id
         self._sync_call = self.ctx.cib(
@@ -177,7 +181,9 @@ class DcJoin:
         if not self.syncing or round_number != self.join_id or not self.ctx.is_dc:
             return
         if rc not in (0, _OLD_DATA):
-            self.ctx.log("error", f"join {self.join_id}: CIB of {source} could not be synchronised (error {rc})")
+            self.ctx.log(
+                "error", f"join round {self.join_id}: the CIB of {source} could not be synchronised (error {rc})"
+            )
             if source.lower() != self.ctx.name.lower():
                 self.bad_sources.append(source)
             self._schedule_retry()
@@ -188,7 +194,10 @@ class DcJoin:
         spread_by, self._spreads = self._spreads, ""
         if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
             # Only the nodes joining in this round upload their histories, and those of the others were overwritten.
-            self.ctx.log("notice", f"join {self.join_id}: the CIB of {spread_by} may lack history; rejoining all nodes")
+            self.ctx.log(
+                "notice",
+                f"join round {self.join_id}: the CIB of {spread_by} may lack resource history; rejoining all nodes",
+            )
             self.ctx.raise_input("ELECTION_DC")
             return
         self._status_call = self.ctx.cib("cib_query", "status", None, 0, self._status_read)
@@ -266,7 +275,7 @@ class DcJoin:
         peer = self.ctx.peers.get(message.get("src", ""))
         state = payload(message)
         if peer is None or peer.phase is not JoinPhase.FINALIZED or message.get("join_id") != str(self.join_id):
-            self.ctx.log("info", f"ignored join confirmation from {message.get('src')}")
+            self.ctx.log("info", f"ignored outdated or unexpected join confirmation from {message.get('src')}")
             return
         if state is None or state.tag != "node_state":
             self.ctx.log("error", f"ignored join confirmation from {peer.name}: it contains no node state")
@@ -295,7 +304,7 @@ class DcJoin:
     def _handle_history_stored(self, rc: int, peer: Peer) -> None:
         self._storing -= 1
         if rc:
-            self.ctx.log("error", f"history of {peer.name} could not be stored: CIB error {rc}")
+            self.ctx.log("error", f"the resource history of {peer.name} could not be stored: CIB error {rc}")
             if peer.phase is JoinPhase.CONFIRMED:
                 peer.phase = JoinPhase.FINALIZED  # scheduling must wait for its history
             self._schedule_retry()

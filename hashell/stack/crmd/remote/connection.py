@@ -246,7 +246,8 @@ class Connection:
             if busy or op.action == "migrate_from":
                 self.ctx.log(
                     "warning",
-                    f"{self.name} still has resources at {last}; stopping them before connecting to {self.place}",
+                    f"remote node {self.name} still has resources at its old address {last}; "
+                    f"stopping them before connecting to {self.place}",
                 )
                 self._former = True
                 address, _, port = last.rpartition(" port ")
@@ -269,7 +270,7 @@ class Connection:
             self._open()
 
     def _reject_duplicate(self, reason: str) -> None:
-        self.ctx.log("error", f"cannot connect to {self.name}: {reason}")
+        self.ctx.log("error", f"cannot connect to remote node {self.name}: {reason}")
         self.phase = Phase.DOWN
         self._home.no_machine(self)
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
@@ -444,7 +445,7 @@ class Connection:
 
     def _disconnect_in_maintenance(self, reason: str) -> None:
         """Handle a disconnect in maintenance mode without recording a failure."""
-        self.ctx.log("notice", f"{self.name} is disconnected in maintenance mode: {reason}")
+        self.ctx.log("notice", f"remote node {self.name} is disconnected in maintenance mode: {reason}")
         self.phase = Phase.DOWN
         asked = self._current
         for token in list(self._monitors):

@@ -225,7 +225,7 @@ class RemoteNodeManager:
 
     def answers_again(self, connection: Connection) -> None:
         known, remote = self._own.state.resources.get(connection.name), self.ctx.remote(connection.name)
-        self.ctx.log("notice", f"{connection.name} can be reached again")
+        self.ctx.log("notice", f"remote node {connection.name} can be reached again")
         if known is not None and known.failed is not None:
             self._own.forget_failures(connection.name)
         elif remote is not None and not remote.here:
@@ -420,7 +420,7 @@ class RemoteNodeManager:
             self._released[node.lower()] = None
             self.ctx.emit(AnswerRemoteStop(node, wait=False))
             return
-        self.ctx.log("notice", f"{node} wants to shut down")
+        self.ctx.log("notice", f"remote node {node} wants to shut down")
         if (connection := self.connection(node)) is not None:
             connection.leaves = True
         self._request_shutdown(node)

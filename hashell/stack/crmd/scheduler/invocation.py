@@ -247,7 +247,7 @@ class Scheduling:
 
     def _rejoin(self, peer: Peer, purpose: str) -> None:
         """Make a node repeat its join with the DC, so that it reports its resource state again."""
-        self.ctx.log("notice", f"rejoining {peer.name} {purpose}")
+        self.ctx.log("notice", f"repeating the join of node {peer.name} {purpose}")
         peer.phase = JoinPhase.NONE
         self.ctx.raise_input("NODE_JOIN")
 

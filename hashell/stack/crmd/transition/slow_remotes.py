@@ -56,7 +56,9 @@ class SlowRemotes:
             for start in starts:
                 start.awaited = False
             names = " ".join(start.resource for start in starts)
-            self._ctx.log("notice", f"no longer waiting for {names}; connection attempts continue in the background")
+            self._ctx.log(
+                "notice", f"no longer waiting for remote nodes {names}; connection attempts continue in the background"
+            )
             return True
         if starts:
             self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))

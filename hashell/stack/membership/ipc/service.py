@@ -102,7 +102,7 @@ class Service:
             return
         try:
             if not self._is_allowed(client, request):
-                connection.warn(f"request denied: user id {connection.uid} lacks permission")
+                connection.warn(f"Corosync IPC request denied: user id {connection.uid} lacks permission")
                 raise Refused(CsError.ACCESS)
             self.handle(client, connection, request)
         except Refused as refused:

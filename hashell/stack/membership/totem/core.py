@@ -200,7 +200,7 @@ class Totem(Recovery):
             self._set(what)
             return
         waited = "missing messages" if what == "standstill" else "service synchronisation"
-        self._log("warning", f"waited {self._timers[what].seconds:.1f} s for {waited}, forming a new ring")
+        self._log("warning", f"waited {self._timers[what].seconds:.1f} s for {waited}, forming a new membership")
         self.standstills += 1
         if self.state is State.RECOVERY:
             self.restore_old_ring()

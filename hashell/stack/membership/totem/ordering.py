@@ -186,7 +186,7 @@ class Ordering(RingState):
             self._ignore("old-token")
             return
         if (token.seq - self.last_released) & MASK >= QUEUE_SLOTS:
-            self._log("warning", f"ignored a token with sequence number {token.seq}, too far from the local one")
+            self._log("warning", f"ignored a Totem token with sequence number {token.seq}, too far from the local one")
             self._ignore("impossible-token")
             return
         self.rotations += 1

@@ -257,11 +257,11 @@ def packet_type(data: bytes) -> int:
         magic = data[0] | data[1] << 8
         if magic == MAGIC_SWAPPED:
             raise PacketError("byte-order", "the sender uses the opposite byte order, which is not supported")
-        raise PacketError("magic", f"bad magic number (probably sent by {guess_sender(data)})")
+        raise PacketError("magic", f"the Totem packet has a bad magic number (probably sent by {guess_sender(data)})")
     if data[2] != VERSION:
-        raise PacketError("version", f"unsupported version {data[2]}")
+        raise PacketError("version", f"unsupported Totem protocol version {data[2]}")
     if data[3] > HOLD_CANCEL:
-        raise PacketError("type", f"wrong type {data[3]}")
+        raise PacketError("type", f"unknown Totem message type {data[3]}")
     return data[3]
 
 
@@ -286,7 +286,7 @@ def decode(data: bytes) -> Packet:
 
 def _require_size(data: bytes, size: int, what: str) -> None:
     if len(data) < size:
-        raise PacketError("short", f"{what} of {len(data)} bytes is too short, {size} needed")
+        raise PacketError("short", f"a Totem {what} message of {len(data)} bytes is too short, {size} needed")
 
 
 def decode_mcast(data: bytes) -> Mcast:

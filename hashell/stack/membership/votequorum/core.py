@@ -231,7 +231,9 @@ class VoteQuorum:
         good = max(votes) <= max(MAX_PLAUSIBLE_VOTES, self.config.expected)
         if not good:
             self.out.append(
-                LogLine("warning", f"ignored a message from node {sender}: {max(votes)} votes is implausible")
+                LogLine(
+                    "warning", f"ignored a votequorum message from node {sender}: {max(votes)} votes is implausible"
+                )
             )
         return good
 

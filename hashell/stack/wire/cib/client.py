@@ -109,7 +109,7 @@ class CibClient:
         """Subscribe to changes, load the whole CIB into `cib` and return it."""
         ack = await self._ipc.request(subscription())
         if ack.get("status") != "0":
-            raise IpcError(errno.EPROTO, "the CIB manager refused the subscription")
+            raise IpcError(errno.EPROTO, "the CIB manager refused the subscription to change notifications")
         await self._read_all()
         assert self.cib is not None
         return self.cib

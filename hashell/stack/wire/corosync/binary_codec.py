@@ -250,7 +250,7 @@ class Message:
     def decode(cls, data: bytes) -> Self:
         """Decode a message of this class. Raises CodecError if it is truncated or invalid."""
         if len(data) < cls.SIZE:
-            raise CodecError(f"the {cls.__name__} message has {len(data)} bytes instead of {cls.SIZE}")
+            raise CodecError(f"the Corosync IPC message {cls.__name__} has {len(data)} bytes instead of {cls.SIZE}")
         items = iter(cls._head.unpack_from(data)[2:])
         values = {name: kind.value(items) for name, _, kind in cls.FIELDS}
         end = cls._head.size
@@ -258,10 +258,10 @@ class Message:
             start = end
             end = start + values[name] * array.kind.size if array.size else len(data)
             if end > len(data):
-                raise CodecError(f"the {cls.__name__} message has {len(data)} bytes instead of {end}")
+                raise CodecError(f"the Corosync IPC message {cls.__name__} has {len(data)} bytes instead of {end}")
             values[name] = array.unpack(data[start:end])
         if cls.EXACT and cls._arrays and end != len(data):
-            raise CodecError(f"{cls.__name__} of {len(data)} bytes declares a size of {end}")
+            raise CodecError(f"the Corosync IPC message {cls.__name__} of {len(data)} bytes declares a size of {end}")
         message = object.__new__(cls)
         message.__dict__.update(values)
         return message
@@ -304,7 +304,7 @@ class Catalogue(Generic[M]):
         """Decode a message according to its id. Raises CodecError if it is invalid or the id is unknown."""
         kind = self.kinds.get(message_id(data))
         if kind is None:
-            raise CodecError(f"unknown {self._what} {message_id(data)}")
+            raise CodecError(f"Corosync IPC: unknown {self._what} {message_id(data)}")
         return kind.decode(data)
 
 

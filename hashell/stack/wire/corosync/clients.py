@@ -97,7 +97,7 @@ class _ServiceClient:
         try:
             event = self.codec.events.decode(data)
         except CodecError as error:
-            log.warning("%s sent an unreadable event: %s", self.service, error)
+            log.warning("%s sent an unreadable IPC event: %s", self.service, error)
             return
         if self._on_event:
             self._on_event(event)
@@ -259,7 +259,7 @@ class CpgClient(_ServiceClient):
                 else:
                     await self._send_fragments(data)
         except OSError as error:
-            log.debug("cpg: sending stopped: %s", error)
+            log.debug("stopped sending CPG messages: %s", error)
         finally:
             self._queue = None
 
@@ -274,7 +274,7 @@ class CpgClient(_ServiceClient):
             except CorosyncError as error:
                 if error.code == CsError.INTERRUPT:
                     continue
-                log.error("cpg: a message of %d bytes is lost: %s", len(data), error)
+                log.error("cannot send a CPG message of %d bytes, dropping it: %s", len(data), error)
             return
 
 

@@ -78,12 +78,12 @@ def encode_value(kind: int, value: Value) -> bytes:
         try:
             return NUMBERS[kind].pack(value)
         except struct.error as error:
-            raise CodecError(f"{value!r} is not a valid {CmapType(kind).name}: {error}") from None
+            raise CodecError(f"{value!r} is not a valid cmap {CmapType(kind).name} value: {error}") from None
     if kind == CmapType.STRING and isinstance(value, str):
         return value.encode(errors="surrogateescape") + b"\0"
     if isinstance(value, bytes):
         return value
-    raise CodecError(f"{value!r} is not a value of type {kind}")
+    raise CodecError(f"{value!r} is not a value of cmap type {kind}")
 
 
 def number(kind: CmapType, value: int) -> CmapValue:

@@ -269,9 +269,9 @@ class IpcClient:
     def send(self, message: bytes) -> None:
         """Queue a whole message with its header. Raises IpcError (ENOTCONN, EMSGSIZE)."""
         if not self.connected:
-            raise IpcError(errno.ENOTCONN, f"{self.name}: not connected")
+            raise IpcError(errno.ENOTCONN, f"{self.name}: the IPC connection is not open")
         if len(message) > self.largest:
-            raise IpcError(errno.EMSGSIZE, f"{self.name}: a message of {len(message)} bytes is too long")
+            raise IpcError(errno.EMSGSIZE, f"{self.name}: an IPC message of {len(message)} bytes is too long")
         self._queue.append(message)
         if len(self._queue) == 1:
             self._flush()
@@ -428,7 +428,7 @@ class IpcClient:
         if sender is not None and sender not in self._servers:
             fault = f"it is from user id {sender}"
         if fault:
-            log.warning("%s: dropped a received message: %s", self.name, fault)
+            log.warning("%s: dropped a received IPC message: %s", self.name, fault)
             return b""
         return message
 

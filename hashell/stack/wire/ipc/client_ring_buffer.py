@@ -127,7 +127,7 @@ def _map_file(path: str, size: int) -> mmap.mmap:
     fd = os.open(path, os.O_RDWR | os.O_CLOEXEC)
     try:
         if os.fstat(fd).st_size < size:
-            raise OSError(errno.EBADMSG, f"{path} is shorter than a ring buffer")
+            raise OSError(errno.EBADMSG, f"{path} is too small to hold an IPC ring buffer")
         return mmap.mmap(fd, size)
     finally:
         os.close(fd)

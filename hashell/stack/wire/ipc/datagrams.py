@@ -78,7 +78,7 @@ class Outbox(SendQueue):
         except OSError as error:
             if error.errno == errno.EMSGSIZE:
                 log.error(
-                    "dropped a message of %d bytes that exceeds the socket buffer (raise net.core.wmem_max)",
+                    "dropped an IPC message of %d bytes that exceeds the socket buffer (raise net.core.wmem_max)",
                     len(message),
                 )
                 return True

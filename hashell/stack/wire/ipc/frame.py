@@ -69,7 +69,7 @@ def abstract_address(name: str) -> bytes:
     """
     raw = name.encode()
     if len(raw) > _SUN_PATH - 1:
-        raise ValueError(f"socket name of {len(raw)} bytes is longer than {_SUN_PATH - 1}: {name}")
+        raise ValueError(f"the IPC socket name of {len(raw)} bytes is longer than {_SUN_PATH - 1}: {name}")
     return b"\0" + raw.ljust(_SUN_PATH - 1, b"\0")
 
 

@@ -116,7 +116,7 @@ class Listener:
             except (BlockingIOError, ConnectionAbortedError):
                 return
             except OSError as error:
-                log.error("%s: cannot accept clients: %s", self._name, error)
+                log.error("%s: cannot accept IPC clients: %s", self._name, error)
                 loop = asyncio.get_running_loop()
                 loop.remove_reader(self._listener)
                 loop.call_later(_ACCEPT_PAUSE_SECONDS, self._resume)
@@ -183,7 +183,7 @@ class Listener:
             size, wish = qbframe.decode_connect_request(bytes(arrival.received))
         except ValueError as error:
             if arrival.received and not arrival.refused:
-                log.warning("%s: refused a client: %s", self._name, error)
+                log.warning("%s: refused an IPC client: %s", self._name, error)
             arrival.setup.close()
             return
         if arrival.refused:

@@ -137,7 +137,7 @@ class Connection:
                 self._end = ShmServerTransport(*place, self._setup)
                 return
             except OSError as error:
-                log.info("%r: served without shared memory: %s", self, error)
+                log.info("%r: cannot set up shared-memory IPC, using sockets instead: %s", self, error)
         self._end = SocketServerTransport(*place, self._readable)
 
     def _remove_folder(self) -> None:
@@ -162,7 +162,7 @@ class Connection:
                 return
             fault = qbframe.check_size(message)
             if fault:
-                self.warn(f"dropped a request: {fault}")
+                self.warn(f"dropped an IPC request: {fault}")
                 continue
             if qbframe.message_id(message) == qbframe.DISCONNECT:
                 self._hang_up()
@@ -299,7 +299,7 @@ class IpcServer:
         try:
             greeting = connection._open(self.name, self._kind if wish is None else wish)
         except (OSError, ValueError) as error:
-            log.error("%s: cannot serve %r: %s", self.name, connection, error)
+            log.error("%s: cannot set up the IPC connection of %r: %s", self.name, connection, error)
             greeting = Handshake(-(getattr(error, "errno", None) or errno.ENAMETOOLONG))
         if not send_handshake(setup, greeting) or greeting.error:
             connection._shut()
@@ -330,7 +330,7 @@ class IpcServer:
         try:
             self._on_message(connection, message)
         except Exception as error:
-            internal_error(error, f"{connection!r}: a request could not be handled", message)
+            internal_error(error, f"{connection!r}: an IPC request could not be handled", message)
             self._drop(connection, "")
         connection.account.charge_time(time.thread_time() - began, asyncio.get_running_loop().time())
 

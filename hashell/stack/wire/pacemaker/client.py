@@ -109,7 +109,7 @@ class PacemakerClient:
 
     def _encode(self, ident: int, flags: int, element: etree._Element | str) -> list[bytes]:
         if self._format is None:
-            raise IpcError(errno.ENOTCONN, f"{self._ipc.name}: not connected")
+            raise IpcError(errno.ENOTCONN, f"{self._ipc.name}: the IPC connection is not open")
         if self._format is Format.MULTIPART:
             return split(ident, flags, text_of(element))
         return [pcmkframe.encode(ident, flags, text_of(element), self._ipc.largest)]
@@ -126,7 +126,7 @@ class PacemakerClient:
                 return
             element = parse(frame.text)
         except (pcmkframe.FrameError, etree.XMLSyntaxError) as error:
-            log.warning("%s sent an unreadable event: %s", self.service, error)
+            log.warning("%s sent an unreadable IPC event: %s", self.service, error)
             return
         if self._on_event:
             self._on_event(element)

@@ -118,7 +118,9 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
     if packed_size:
         if packed_size != len(body):
             raise FrameError(
-                f"the compressed body has {len(body)} bytes, but its header declares {packed_size}", ident, flags
+                f"the compressed IPC message body has {len(body)} bytes, but its header declares {packed_size}",
+                ident,
+                flags,
             )
         try:
             body = unpack(body, plain_size, limits)

@@ -84,9 +84,11 @@ class Reassembler:
             return None
         first = self._first
         if first is None or (frame.ident, frame.part) != (first.ident, self._next_part):
-            raise FrameError(f"part {frame.part} of message {frame.ident} is out of sequence", frame.ident, frame.flags)
+            raise FrameError(
+                f"part {frame.part} of multipart IPC message {frame.ident} is out of sequence", frame.ident, frame.flags
+            )
         if len(self._text) + len(frame.text) > self._limits.size:
-            raise FrameError(f"a multipart message exceeds {self._limits.size} bytes", first.ident, first.flags)
+            raise FrameError(f"a multipart IPC message exceeds {self._limits.size} bytes", first.ident, first.flags)
         self._text += frame.text
         self._next_part += 1
         if not frame.flags & MULTIPART_END:

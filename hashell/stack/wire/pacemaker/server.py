@@ -86,7 +86,7 @@ class _RequestBuffer:
 
     def give_up(self, reason: str) -> None:
         """Disconnect the client because its user has exceeded the memory quota."""
-        self._connection.warn(f"disconnected during a multipart request: {reason}")
+        self._connection.warn(f"disconnected the client during a multipart IPC request: {reason}")
         self._connection.close()
 
     def _update_account(self) -> None:
@@ -336,7 +336,7 @@ class PacemakerServer:
                 functools.partial(self._finish_held_request, client, asyncio.get_running_loop().time())
             )
         else:
-            log.warning("%r: too many requests at once; disconnected", client)
+            log.warning("%r: too many IPC requests at once; disconnected the client", client)
             client.close()
 
     @staticmethod
@@ -368,7 +368,7 @@ class PacemakerServer:
         try:
             result = self._on_request(client, request)
         except Exception as error:
-            internal_error(error, f"{client!r}: a request could not be handled", request.element)
+            internal_error(error, f"{client!r}: an IPC request could not be handled", request.element)
             client.close()
             return
         if inspect.isawaitable(result):
@@ -381,7 +381,7 @@ class PacemakerServer:
         return task
 
     def _refuse(self, client: Client, ident: int, flags: int, reason: str) -> None:
-        client._connection.warn(f"unreadable request: {reason}")
+        client._connection.warn(f"refused an unreadable IPC request: {reason}")
         client._answered = None
         tag = "nack" if self.service.startswith("cib_") or self.service == "stonith-ng" else "ack"
         client.ack(Request(ident, flags, etree.Element("unreadable")), ExitCode.PROTOCOL, tag=tag)
@@ -400,5 +400,5 @@ async def _finish(work: Awaitable[None], client: Client, element: etree._Element
     try:
         await work
     except Exception as error:
-        internal_error(error, f"{client!r}: a request could not be handled", element)
+        internal_error(error, f"{client!r}: an IPC request could not be handled", element)
         client.close()

@@ -203,10 +203,14 @@ class ClusterLink:
         Does nothing once the link is lost, which `on_lost` has reported by then.
         """
         if not self._up or self._cpg is None:
-            log.debug("not sent, the link is down: %s", element.tag)
+            log.debug("cannot send a CPG message without a connection to the membership daemon: %s", element.tag)
             return
         if to and len(to.encode()) > cpgframe.NAME_LIMIT:  # clients can pass arbitrary node names
-            log.warning("message not sent, the node name of %d bytes is too long: %s", len(to.encode()), element.tag)
+            log.warning(
+                "cannot send a CPG message, as the recipient's node name (%d bytes) is too long: %s",
+                len(to.encode()),
+                element.tag,
+            )
             return
         target = self.peers.by_name(to) if to else None
         message = cpgframe.ClusterMessage(
@@ -235,29 +239,36 @@ class ClusterLink:
             element = parse_untrusted(message.text, PRIVILEGED_XML_LIMITS)
         except cpgframe.Dropped as reason:
             if not reason.silent:
-                log.warning("dropped a message from node %d: %s", nodeid, reason)
+                log.warning("dropped a CPG message from node %d: %s", nodeid, reason)
             return
         except (UntrustedXmlError, etree.XMLSyntaxError) as error:
-            log.warning("dropped a message from node %d with invalid XML: %s", nodeid, error)
+            log.warning("dropped a CPG message from node %d with invalid XML: %s", nodeid, error)
             return
         if is_refused(self._settings, element):
-            log.warning("refused a message from node %d that crashed this daemon before: %s", nodeid, element.tag)
+            log.warning("refused a CPG message from node %d that crashed this daemon before: %s", nodeid, element.tag)
             return
         if is_too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
-            log.warning("dropped a message from node %d with XML nested over %d levels deep", nodeid, MESSAGE_LEVELS)
+            log.warning(
+                "dropped a CPG message from node %d with XML nested over %d levels deep", nodeid, MESSAGE_LEVELS
+            )
             return
         sender = self.peers.get(nodeid)
         before = sender.name
         if not self.peers.learn_name(nodeid, message.sender_name) and nodeid not in self._misnamed:
             self._misnamed.add(nodeid)
-            log.warning("node %d is named %s, but sent a message as %r", nodeid, sender.name, message.sender_name)
+            log.warning(
+                "node %d is named %s, but sent a CPG message under the name %r",
+                nodeid,
+                sender.name,
+                message.sender_name,
+            )
         if sender.online and sender.name != before:
             self._on_peers(self.peers.online(), [], [])
         element.set("src", sender.name)
         try:
             self._on_message(sender, element)
         except Exception as error:
-            internal_error(error, f"cannot handle a message from {sender.name}: {element.tag}", element)
+            internal_error(error, f"cannot handle a CPG message from {sender.name}: {element.tag}", element)
 
     def _beat(self) -> None:
         self._notice_pause()

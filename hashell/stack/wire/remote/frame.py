@@ -75,8 +75,8 @@ class MessageReader:
         total, offset, packed, plain = struct.unpack_from(f"{order}{_FIELDS}", self._received)[4:]
         if max(total, plain) > self._limits.size:
             raise RemoteFrameError(
-                f"the peer announced a message of {max(total, plain)} bytes; the limit is {self._limits.size}"
+                f"a Pacemaker Remote message declares {max(total, plain)} bytes; the limit is {self._limits.size}"
             )
         if not SIZE <= offset <= min(total, _LONGEST_HEADER) or total - offset != (packed or plain):
-            raise RemoteFrameError("the sizes in the header of a message contradict each other")
+            raise RemoteFrameError("the sizes in the header of a Pacemaker Remote message contradict each other")
         return total, offset, packed, plain

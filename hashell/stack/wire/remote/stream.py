@@ -208,7 +208,7 @@ class RemoteStream(asyncio.Protocol):
         try:
             element = parse_untrusted(text, PRIVILEGED_XML_LIMITS)
         except (UntrustedXmlError, etree.XMLSyntaxError) as error:
-            log.warning("unreadable message from %s: %s", self.peer, error)
+            log.warning("cannot parse a Pacemaker Remote message from %s: %s", self.peer, error)
             return
         self.on_message(element)
 
@@ -268,6 +268,6 @@ def make_server_factory(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Call
 
     def refuse(stream: RemoteStream, reason: str) -> None:
         del waiting[stream]
-        log.warning("rejected the connection from %s: %s", stream.peer, reason)
+        log.warning("rejected the Pacemaker Remote connection from %s: %s", stream.peer, reason)
 
     return make

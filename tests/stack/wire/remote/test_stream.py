@@ -122,7 +122,7 @@ async def test_what_is_no_message_ends_the_connection_and_bad_xml_does_not(caplo
                 host._session.write(record)
         host._flush()
         assert await soon(server.messages) == "<good/>"
-        assert caplog.text.count("unreadable message from 127.0.0.1") == 3
+        assert caplog.text.count("cannot parse a Pacemaker Remote message from 127.0.0.1") == 3
         host._session.write(b"GET / HTTP/1.1\r\nHost: somebody-who-is-lost\r\n\r\n")
         host._flush()
         assert "bad magic number" in await soon(server.closed)
@@ -134,7 +134,7 @@ async def test_another_key_is_refused_at_both_ends(caplog):
         with pytest.raises(HashellError, match=r"TLS authentication .* failed.*same /etc/pacemaker/authkey"):
             await connect(server.port, Credentials(b"another"))
         assert not server.streams
-    assert "rejected the connection from 127.0.0.1" in caplog.text
+    assert "rejected the Pacemaker Remote connection from 127.0.0.1" in caplog.text
 
 
 async def test_certificates_of_one_authority_are_accepted_and_others_refused(tmp_path, caplog):

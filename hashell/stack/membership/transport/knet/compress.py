@@ -38,7 +38,7 @@ class Compressor:
 
     def __init__(self, model: str, threshold: int = 0, level: int = 0) -> None:
         if model not in MODELS or not is_available(model):
-            raise ValueError(f"compression model {model} is not available here")
+            raise ValueError(f"knet compression model {model} is not available on this node")
         self.number = MODELS[model]
         self.threshold = threshold or DEFAULT_THRESHOLD
         self._model = model
@@ -70,7 +70,7 @@ class Compressor:
                     packer = _package(model)
                     return bytes(packer.compress(data, "high_compression", compression=level, store_size=False))
         except (lzma.LZMAError, zlib.error) as error:
-            raise ValueError(f"compression level {level} is not possible with {model}: {error}") from None
+            raise ValueError(f"knet compression level {level} is not valid for {model}: {error}") from None
         return data
 
 
@@ -84,7 +84,7 @@ def decompress(model: int, data: bytes) -> bytes:
         return data
     name = _NAMES.get(model, "")
     if not name or not is_available(name):
-        raise ValueError(f"data compressed with {name or f'model {model}'}, which is not available here")
+        raise ValueError(f"the knet packet is compressed with {name or f'model {model}'}, which is not available here")
     try:
         if name == "zstd":
             return bytes(_package(name).ZstdDecompressor().decompress(data, max_output_size=MAX_USER_DATA))
@@ -94,9 +94,9 @@ def decompress(model: int, data: bytes) -> bytes:
         result: bytes = engine.decompress(data, MAX_USER_DATA)
     except Exception as error:
         # zlib, lzma and the packages for zstd and lz4 each have an error class of their own.
-        raise ValueError(f"broken {name} data: {error}") from None
+        raise ValueError(f"cannot decompress a knet packet with {name}: {error}") from None
     if not engine.eof:
-        raise ValueError(f"{name} data is too long or truncated")
+        raise ValueError(f"the {name} data of a knet packet is too long or truncated")
     return result
 
 

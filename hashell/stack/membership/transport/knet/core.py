@@ -154,7 +154,9 @@ class KnetCore:
         else:
             count = -(-len(body) // size)
             if count > MAX_FRAGMENTS:
-                self._log("error", f"a packet of {len(body)} bytes needs more than {MAX_FRAGMENTS} fragments")
+                self._log(
+                    "error", f"dropped a knet packet of {len(body)} bytes: it needs more than {MAX_FRAGMENTS} fragments"
+                )
                 return
             for number in range(count):
                 head = DATA_FIELDS.pack(VERSION, DATA, self.me, seq, model, bcast, count, number + 1, 0)

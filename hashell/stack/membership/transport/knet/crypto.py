@@ -66,10 +66,10 @@ class Crypto:
             return body
         size = len(body) - SALT
         if size < BLOCK or size % BLOCK:
-            raise KnetError("key", "cannot decrypt the packet: invalid length")
+            raise KnetError("key", "cannot decrypt the knet packet: invalid length")
         clear = _xor(self._blocks.update(body[SALT:]), body[:-BLOCK])
         if not 1 <= clear[-1] <= BLOCK:
-            raise KnetError("key", "cannot decrypt the packet: invalid padding")
+            raise KnetError("key", "cannot decrypt the knet packet: invalid padding")
         return clear[: -clear[-1]]
 
     def clear_size(self, sealed: int) -> int:

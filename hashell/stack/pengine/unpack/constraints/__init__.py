@@ -27,7 +27,7 @@ def unpack_constraint_section(ws: WorkingSet) -> None:
     for id, element in iter_children_with_id(ws, find_unique_element(ws.cib, "constraints"), "*"):
         unpack = _KINDS.get(str(element.tag))
         if unpack is None:
-            config_error(ws, "constraint", element, id=id, value=f"unknown kind {element.tag}")
+            config_error(ws, "constraint", element, id=id, value=f"unknown constraint type {element.tag}")
             continue
         if ws.ledger is not None:
             ws.ledger.order_id = id if element.tag == "rsc_order" else ""

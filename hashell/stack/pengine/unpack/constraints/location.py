@@ -114,7 +114,7 @@ def _unpack_rule(
     if role is None or (rule.get("boolean-op") or "and").lower() not in ("and", "or"):
         return
     if attribute is None and text is None:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value="its rule has no score")
+        config_error(ws, "constraint", element, id=element.get("id") or "", value="the location rule has no score")
         return
     fixed = score(text, 0, ws.health_scores) if attribute is None else 0
     if attribute is not None:

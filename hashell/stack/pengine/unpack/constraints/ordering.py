@@ -82,7 +82,7 @@ def _kind(ws: WorkingSet, element: _Element) -> str:
         element,
         id=element.get("id") or "",
         name="Mandatory",
-        value=f"kind '{text}' is unknown",
+        value=f"the ordering kind '{text}' is unknown",
     )
     return OrderKind.MANDATORY
 

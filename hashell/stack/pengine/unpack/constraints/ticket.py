@@ -34,7 +34,9 @@ def unpack_ticket(ws: WorkingSet, element: _Element) -> None:
     """Parse an `rsc_ticket` element, and enforce it immediately if the ticket is not granted or is in standby."""
     id = element.get("ticket")
     if not id:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value="it names no ticket")
+        config_error(
+            ws, "constraint", element, id=element.get("id") or "", value="the rsc_ticket element names no ticket"
+        )
         return
     ticket = ws.tickets.setdefault(id, Ticket(id))
     expanded = expand_tags(ws, element, _SIDES)

@@ -61,7 +61,9 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
     _unpack_policies(ws, rsc)
     apply_target_role(ws, rsc)
     if not _unpack_variant(ws, rsc):
-        config_error(ws, "resource", element, id=rsc.id, value="its contents are missing or unsupported")
+        config_error(
+            ws, "resource", element, id=rsc.id, value="the resource's child elements are missing or unsupported"
+        )
         return None
     if ws.symmetric_cluster or (rsc.is_remote_connection and "container" in rsc.meta):
         resource_location(ws, rsc, None, 0, symmetric_default=ws.symmetric_cluster)

@@ -27,5 +27,5 @@ def read_revision(package: Path = Path(__file__).parent) -> str:
 
 
 def stamp_revision(source: Path, target: Path) -> None:
-    """Record the revision of the package directory `source` in its copy `target`."""
+    """Write the source tree's Git revision to a file in the built package directory."""
     (target / _STAMP).write_text(f"{read_revision(source)}\n")

@@ -203,7 +203,7 @@ class Demo:
         return f"The web console did not start. The last line of {log.name}:\n{reason}"
 
     async def fail_over(self, server: str) -> tuple[str, float]:
-        """Kill the serving node. Return the node that takes over, and the downtime in seconds."""
+        """Kill the node that serves the demo web site. Return the node that takes over and the downtime in seconds."""
         self.say(f"killing every process of {server} (SIGKILL)")
         killed = time.monotonic()
         await self._nodes.kill_node(server)
@@ -254,7 +254,7 @@ class Demo:
     # -- polling -------------------------------------------------------------------------------------------
 
     async def wait(self, what: str, probe: Callable[[], Awaitable[T]], seconds: float, step: float = 0.2) -> T:
-        """Poll `probe` and return its first true value. Raises HashellError after `seconds`."""
+        """Poll an async function until it returns a true value, and return that. Raises HashellError on timeout."""
         deadline = time.monotonic() + seconds
         with self.busy(f"waiting for {what}"):
             while True:
@@ -344,7 +344,7 @@ def fetch_node(url: str) -> str:
 
 
 def site_of(script: Path) -> tuple[str, int]:
-    """Return the address and port of the web site that a script configures."""
+    """Extract the demo web site's IP address and port from its crm configuration file."""
     text = script.read_text(encoding="utf-8")
     address, port = re.search(r"\bip=([\d.]+)", text), re.search(r"\bport=(\d+)", text)
     if not address or not port:
@@ -355,13 +355,16 @@ def site_of(script: Path) -> tuple[str, int]:
 
 
 def relocate_site(script: str, site: tuple[str, int]) -> str:
-    """Return the script with the web site's address and port replaced."""
+    """Return the demo's crm configuration with the web site's address and port replaced."""
     moved = re.sub(r"\b(ip|listenaddress)=[\d.]+", rf"\g<1>={site[0]}", script)
     return re.sub(r"\bport=\d+", f"port={site[1]}", moved)
 
 
 def find_free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tuple[str, int]:
-    """Return the first available address and port, starting at `site`. Raises HashellError if there is none."""
+    """Find a free IP address and port for the demo web site, counting up from the preferred ones.
+
+    Raises HashellError if there is none.
+    """
     address, first = site
     for port in range(first, first + _PORTS):
         for number in range(_ADDRESSES):

@@ -23,7 +23,7 @@ class _Field:
 
 
 class _Shape:
-    """The fields of a class, those of its bases first."""
+    """The field names, types and defaults of a data class, with inherited fields first."""
 
     def __init__(self, cls: type, **options: Any) -> None:
         base: _Shape | None = getattr(cls, "__shape__", None)

@@ -39,7 +39,7 @@ def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
 
 
 def _explain(error: Exception) -> tuple[str, ExitCode]:
-    """Return the message and the exit code for a failure."""
+    """Convert an exception raised by a command-line tool to an error message and a Pacemaker exit code."""
     match error:
         case ToolError():
             return str(error), error.code

@@ -14,7 +14,10 @@ _DESCRIPTORS = b"".join(number.to_bytes(4, sys.byteorder) for number in range(3)
 
 
 def _call_server(server: bytes) -> int | None:
-    """Run the tool in the server and return its exit code, or None if the server did not start it."""
+    """Run the requested command in the preloaded tool server and return its exit code.
+
+    Return None if the server is unreachable or did not start the command.
+    """
     mask = posix.umask(0)
     posix.umask(mask)
     link = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)

@@ -47,7 +47,7 @@ class FileClient:
         options: int = 0,
         user: str | None = None,
     ) -> etree._Element | None:
-        """Perform one request, save any change and return the output. Raises CibError."""
+        """Run one CIB request against the CIB file, save any change and return the output. Raises CibError."""
         from hashell.model.request.apply import CibRequest, RequestContext, perform, perform_query
 
         request = CibRequest(op=op, section=section, options=CallOption(options), data=data, user=user)
@@ -66,7 +66,10 @@ CibAccess = CibClient | FileClient
 
 @contextlib.asynccontextmanager
 async def open_cib(settings: NodeSettings, tool: str) -> AsyncIterator[CibAccess]:
-    """Connect to the selected CIB; `tool` is recorded as the client of each change."""
+    """Open the live CIB, or the file that CIB_file or CIB_shadow names, for an `async with` block.
+
+    The live CIB records the calling tool's name as the client of each change.
+    """
     source = select_source(settings)
     if isinstance(source, FileSource):
         yield FileClient(source.path)
@@ -99,6 +102,6 @@ async def query_all(cib: CibAccess) -> etree._Element:
 
 
 async def read_cib(settings: NodeSettings, tool: str) -> etree._Element:
-    """Connect, and return the whole CIB."""
+    """Read the whole CIB from the local node, or from the file that CIB_file or CIB_shadow names."""
     async with open_cib(settings, tool) as cib:
         return await query_all(cib)

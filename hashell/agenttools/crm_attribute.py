@@ -30,7 +30,7 @@ Values = list[tuple[str, str]]
 
 
 def build_parser(tool: str) -> Options:
-    """Return the options that `crm_attribute` and `crm_master` share."""
+    """Build the command-line parser that `crm_attribute` and `crm_master` share."""
     options = Options(tool, "Query and change node attributes and cluster options.")
     options.command("-G", "--query", "--get-value", text="show the value of the attribute (default)")
     options.command("-v", "--update", "--attr-value", operand="VALUE", text="set the attribute to VALUE")
@@ -90,7 +90,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 async def execute(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> int:
-    """Perform the parsed command and print its result."""
+    """Run a parsed `crm_attribute` query, update or deletion, print its result and return the exit code."""
     try:
         _apply_defaults(given)
         values = await _perform(settings, given)
@@ -110,7 +110,10 @@ async def execute(settings: NodeSettings, given: argparse.Namespace, words: list
 
 
 def _apply_defaults(given: argparse.Namespace) -> None:
-    """Fill in the attribute name and the section, and reject invalid combinations."""
+    """Fill in the default attribute name and CIB section in the parsed `crm_attribute` options.
+
+    Raises ToolError for an invalid combination of options.
+    """
     section = "nodes" if given.node is not None or given.utilization else "crm_config"
     if given.promotion is not None:
         resource = given.promotion or os.environ.get("OCF_RESOURCE_INSTANCE", "")

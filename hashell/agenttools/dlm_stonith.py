@@ -47,7 +47,10 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 def _parse(words: list[str]) -> tuple[int, int]:
-    """Return the node id and failure time, from the options or else from NAME=VALUE lines on standard input."""
+    """Parse the id of the node to fence and the time of its failure from the `dlm_stonith` arguments.
+
+    Without arguments, they are read from NAME=VALUE lines on standard input.
+    """
     options = Options(_TOOL, "Fence a node, unless it has been fenced since it failed.")
     options.value("-n", "--node", text="the id of the node to fence", type=int)
     options.value("-t", "--fail_time", text="when the node failed, in seconds since the epoch", type=int, default=0)

@@ -19,7 +19,10 @@ _TYPES: dict[int, tuple[int, int]] = {socket.AF_INET: (8, 0), socket.AF_INET6: (
 
 
 def run(words: list[str]) -> int:
-    """Print the hosts that reply. Return INSUFFICIENT_PRIV if the user may not send pings at all."""
+    """Ping the hosts named on the command line, print those that reply, and return the exit code.
+
+    The code is INSUFFICIENT_PRIV if the user may not send pings at all.
+    """
     try:
         attempts, seconds, hosts = int(words[0]), float(words[1]), words[2:]
     except (IndexError, ValueError):

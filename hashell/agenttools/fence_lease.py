@@ -66,7 +66,7 @@ _PAUSE = 0.02
 
 
 def read_options(words: Sequence[str], lines: Sequence[str]) -> dict[str, str]:
-    """Parse the options from the command line or, if that is empty, from key=value lines."""
+    """Parse the fence agent's options from its arguments or, if there are none, from key=value input lines."""
     found: dict[str, str] = {}
     rest = iter(words)
     for word in rest:

@@ -23,7 +23,7 @@ class Node(NamedTuple):
 
 
 def agent_meta(name: str) -> str:
-    """Return a meta attribute of the calling agent's action, or ""."""
+    """Read an OCF_RESKEY_CRM_meta_* environment variable of the calling resource agent, or "" if unset."""
     return os.environ.get(f"OCF_RESKEY_CRM_meta_{name}", "")
 
 
@@ -48,12 +48,12 @@ def list_nodes(cib: etree._Element) -> list[Node]:
 
 
 def match_node(nodes: Iterable[Node], name: str) -> Node | None:
-    """Return the node with this name in any letter case."""
+    """Find a node by name, ignoring case. Return None if there is no match."""
     return next((node for node in nodes if node.name.lower() == name.lower()), None)
 
 
 def require_node(cib: etree._Element, name: str) -> Node:
-    """Return the node with this name. Raises ToolError."""
+    """Find a node in the CIB by name, ignoring case. Raises ToolError if there is no match."""
     node = match_node(list_nodes(cib), name)
     if node is None:
         raise ToolError(f"node '{name}' not found; `crmadmin --nodes` lists the nodes", ExitCode.NOSUCH)

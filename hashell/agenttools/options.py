@@ -24,7 +24,7 @@ class _SelectCommand(argparse.Action):
 
 
 class Options(argparse.ArgumentParser):
-    """The parser of one tool, with the `--version` and `--verbose` that all Pacemaker tools have."""
+    """An argument parser for a Pacemaker-compatible tool, with the standard `--version` and `--verbose`."""
 
     def __init__(self, tool: str, description: str, *, pacemaker: bool = True) -> None:
         super().__init__(
@@ -43,7 +43,7 @@ class Options(argparse.ArgumentParser):
             self.switch("-V", "--verbose", text="show more detail, if available")
 
     def parse(self, words: Iterable[str]) -> argparse.Namespace:
-        """Return the parsed options, or exit."""
+        """Parse a tool's command-line arguments, exiting with a usage error if any is invalid or unsupported."""
         joined = list(self._join_values(words))
         for word in joined:
             if replace_invalid_xml(word) != word:
@@ -85,7 +85,7 @@ class Options(argparse.ArgumentParser):
         self.add_argument(*names, action="store_true", help=text)
 
     def value(self, *names: str, text: str, metavar: str = "VALUE", **more: Any) -> None:
-        """Add an option that needs a value; `more` is passed to `add_argument`."""
+        """Add a command-line option that takes a value. Extra keyword arguments go to argparse's `add_argument`."""
         self.add_argument(*names, metavar=metavar, help=text, **more)
         self._value_options.update(dict.fromkeys(names, max(names, key=len)))
 

@@ -27,7 +27,10 @@ _OUTPUT = 1  # a pipe to the executor; it becomes readable only when the executo
 
 
 def serve(listener: socket.socket) -> None:
-    """Serve calls until the server is idle, the executor dies, or another release is installed."""
+    """Accept requests to run tools such as crm_attribute, and fork a child process for each.
+
+    Return after an idle timeout, when the executor daemon dies, or when another hashell release is installed.
+    """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     learned, learns = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
     learns.setblocking(False)  # preloading is an optimization and must not delay a call
@@ -59,7 +62,10 @@ def _release() -> tuple[int, int] | None:
 
 
 def _handle_call(link: socket.socket, learns: socket.socket) -> NoReturn:
-    """Run the requested tool in this child, with the caller's arguments, directory, environment and streams."""
+    """Run one requested tool in a forked child of the tool server, send back its exit code, and exit.
+
+    The tool gets the client's arguments, working directory, environment and standard streams.
+    """
     try:
         gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)

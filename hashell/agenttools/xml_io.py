@@ -34,7 +34,7 @@ def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode
 
 
 def print_result(command: Sequence[str], content: Iterable[etree._Element], error: ToolError | None = None) -> None:
-    """Print a `<pacemaker-result>` with the content and the status of the command."""
+    """Print a tool's output and exit status as Pacemaker's `<pacemaker-result>` XML document."""
     from hashell.status.crm_mon.xml_report import API_VERSION
 
     root = etree.Element("pacemaker-result", {"api-version": API_VERSION, "request": shlex.join(command)})

@@ -57,7 +57,7 @@ class ActionRequest:
         self._move = prepare_move(caller, target, node) if verb == "move" else None
 
     def plan(self) -> Plan:
-        """Return the effects that the action would have."""
+        """Predict the CIB changes and cluster actions that this request, such as a stop or move, would cause."""
         caller, before = self._caller, self._before
         after = Configuration(
             without_failures(before, self._target, self._node) if self._verb == "cleanup" else deepcopy(before)
@@ -86,9 +86,9 @@ class ActionRequest:
         return self._verb in ("stop", "move") and any(board.places(action.subject) for action in self._actions)
 
     def run(self, expect: str, wait: float) -> None:
-        """Run the action and wait up to `wait` seconds for it to take effect.
+        """Carry out this resource or node action, and wait up to `wait` seconds for it to take effect.
 
-        If the caller names an expected plan, the action is refused unless its plan is that one.
+        If `expect` holds the id of a reviewed plan, the action is refused when its plan has changed since.
         """
         caller, connection = self._caller, self._caller.connection
         caller.plan = self.plan()

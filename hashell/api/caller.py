@@ -58,7 +58,7 @@ class Caller(Context):
         return False
 
     def take_messages(self) -> list[Diagnostic]:
-        """Return the collected messages and forget them."""
+        """Return the errors, warnings and notes collected during an API call, and clear the buffer."""
         messages, self.messages = self.messages, []
         return messages
 
@@ -112,7 +112,7 @@ class Caller(Context):
             raise
 
     def build_result(self) -> Result:
-        """Return the outcome of the current call so far."""
+        """Build the `Result` of the current API call from its plan, messages and whether it changed the cluster."""
         plan, changed = self.plan, self.connection.change_count > self._change_count
         assert plan is not None
         messages = tuple(dict.fromkeys((*plan.diagnostics, *convert_diagnostics(self.messages))))

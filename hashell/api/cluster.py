@@ -82,7 +82,7 @@ class Cluster:
         return self._caller
 
     def status(self) -> Status:
-        """Return the nodes, resources and problems."""
+        """Return the cluster's current status: the state of its nodes and resources, and any problems."""
         board = self._begin().board_with_membership()
         if self._caller.is_status_hidden():
             board = replace(board, partial=True)
@@ -135,7 +135,7 @@ class Cluster:
         return Configuration(text, compute_revision(text))
 
     def plan(self, text: Text, *, prune: bool = False, secrets: FilePath | None = None, force: bool = False) -> Plan:
-        """Return the effects that `apply` would have."""
+        """Preview the changes and cluster actions that applying crm configuration text would cause (a dry run)."""
         return propose(self._begin(), _build_request(text, prune, secrets, force)).plan
 
     def apply(
@@ -159,7 +159,7 @@ class Cluster:
         return self._converge("apply", _build_request(text, prune, secrets, force), allow, expect, wait)
 
     def plan_edit(self, text: str, revision: str) -> Plan:
-        """Return the effects that `edit` would have."""
+        """Preview the changes and cluster actions that replacing the configuration with edited text would cause."""
         return propose(self._begin(), TextRequest({"": _require_string(text)}, revision)).plan
 
     def edit(

@@ -57,5 +57,5 @@ class Context(ABC):
 
     @property
     def is_file(self) -> bool:
-        """Whether the cluster is a CIB file."""
+        """Whether this session works on a CIB file rather than on a live cluster."""
         return not self.cluster().live

@@ -45,7 +45,7 @@ def check_disruption_names(allow: Collection[str]) -> None:
 
 
 def converge(caller: Caller, request: TextRequest, allow: Collection[str], expect: str, wait: float) -> None:
-    """Make the configuration match a request. Raises HashellError.
+    """Apply crm configuration text to the cluster: plan, authorize, commit and wait. Raises HashellError.
 
     A commit succeeds only on the configuration that it was planned for. After a concurrent change, the request is
     planned and authorized again.

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Message, ...]:
-    """Return the distinct messages, without the source lines that they quote."""
+    """Convert internal diagnostics to API `Message` objects, masking secrets and dropping duplicates.
+
+    The source lines that a diagnostic quotes are omitted.
+    """
     messages = []
     for each in diagnostics:
         place = each.place or Place()
@@ -56,7 +59,10 @@ def convert_board(board: Board) -> results.Status:
 
 
 def _mark_absences_unknown(board: Board) -> Board:
-    """Mark absent nodes and inactive resources as unknown, because those whose status ACLs hide look the same."""
+    """Return a copy of the cluster status with offline nodes and inactive resources marked as unknown.
+
+    For a user restricted by ACLs, a node or resource whose status is hidden looks the same as one that is down.
+    """
     nodes = (replace(node, state="unknown") if node.state in ("offline", "UNCLEAN") else node for node in board.nodes)
     resources = (
         view if view.nodes else replace(view, role="Unknown", veiled=True, idle=False, unseen=False, coming="")
@@ -94,7 +100,7 @@ def _convert_problem(problem: Problem) -> results.Problem:
 
 
 def convert_event(event: Event) -> results.Event:
-    """Return the public form of an event."""
+    """Convert an internal cluster event to the API's `Event` result, with secrets masked."""
     text = mask_text(event.text)
     return results.Event(
         event.id.value, event.when, event.kind, event.subject, event["node"], event["state"], text, event.bad
@@ -102,7 +108,7 @@ def convert_event(event: Event) -> results.Event:
 
 
 def convert_report(report: Report) -> results.Health:
-    """Return the public form of the health checks' results."""
+    """Convert an internal health check report to the API's `Health` result, with secrets masked."""
     checks = ({name: mask_text(value) for name, value in check.as_dict().items()} for check in report.checks)
     return results.Health(str(report.state), tuple(results.Check(**fields) for fields in checks))
 

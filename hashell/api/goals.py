@@ -106,7 +106,7 @@ def _index_subtrees(board: Board) -> dict[str, list[ResourceView]]:
 
 
 def _compare(goal: Goal, views: list[ResourceView]) -> Iterator[tuple[str, str]]:
-    """Yield the name of each resource that deviates from the goal, with a description of its state."""
+    """Yield (resource name, description) for each resource that has not reached its requested state."""
     active = [view for view in views if view.kind == "primitive" and view.nodes]
     nodes = sorted({node for view in active for node in view.nodes})
     promoted = sorted({node for view in active if view.role == "Promoted" for node in view.nodes})

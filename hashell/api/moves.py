@@ -28,7 +28,7 @@ class MoveRequest(NamedTuple):
 
     @property
     def is_in_place(self) -> bool:
-        """Whether the resource is on the requested node already."""
+        """Whether the resource to be moved already runs on the destination node."""
         return self.origins == [self.node] or (self.is_promoted and self.node in self.origins)
 
     @property
@@ -41,7 +41,7 @@ class MoveRequest(NamedTuple):
         return []
 
     def edit(self, cib: Cib) -> None:
-        """Add the constraints that cause the move."""
+        """Add the location constraints that move the resource to the CIB."""
         if self.node:
             placement.prefer(cib, self.resource, self.node, self.lifetime)
         if (not self.node or self.force) and not self.is_in_place:

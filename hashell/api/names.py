@@ -6,7 +6,7 @@ from hashell.grammar.cib import Cib
 
 
 def require_known(cib: Cib, names: list[str]) -> None:
-    """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
+    """Raise HashellError if a resource or node name is in neither the CIB's configuration nor its status."""
     ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
     if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
         cib.resource(names[0])

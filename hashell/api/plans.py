@@ -82,7 +82,10 @@ def build_plan(
     diagnostics: Sequence[Diagnostic],
     leftovers: Leftovers | None = None,
 ) -> Plan:
-    """Assemble a plan and compute its id."""
+    """Build the API's `Plan` result from configuration changes, predicted cluster actions and diagnostics.
+
+    Its id is a hash of the changes, disruptions and risks.
+    """
     leftovers = leftovers or Leftovers()
     disruptive = sorted((s.disruption, s.action, s.resource, s.origin, s.node) for s in steps if s.disruption)
     risks = [each.text() for each in diagnostics if isinstance(each, Risk)]

@@ -213,7 +213,7 @@ class Plan:
 
 @dataclass(frozen=True)
 class Result:
-    """The outcome of a request, with the plan that it followed."""
+    """The outcome of an API call that changes the cluster, including its planned changes and actions."""
 
     changed: bool  #: the cluster was modified
     committed: bool  #: all of `changes` were made

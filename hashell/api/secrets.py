@@ -26,9 +26,10 @@ Element = etree._Element
 
 
 def read_secret_directory(directory: Path, cib: Element, resources: Collection[str]) -> dict[Secret, str]:
-    """Return the values of the secrets that `resources` need. Raises HashellError if one is missing or unusable.
+    """Read the given resources' secret values from RESOURCE/PARAMETER files in a directory.
 
-    An inherited secret may instead be filed under the template or container that declares it.
+    An inherited secret may instead be filed under the template or container that declares it. Raises HashellError if a
+    value is missing or unusable.
     """
     if not os.path.isdir(directory):
         raise HashellError(UnreadableFile(path=str(directory), reason="it is not a directory"))

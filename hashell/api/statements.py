@@ -19,9 +19,10 @@ from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
 
 
 def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
-    """Return the statements of all texts, which are keyed by file name. Raises HashellError with all errors.
+    """Parse crm configuration texts, keyed by file name, into statements. Raises HashellError with all errors.
 
-    deletes: omitted objects will be deleted, so even one empty file is refused, as generating it may have failed.
+    Set `deletes` if omitted objects will be deleted. Even one empty file is then refused, as generating it may have
+    failed.
     """
     parser, result = CrmParser(), ParseResult()
     defined: dict[Key, Statement] = {}

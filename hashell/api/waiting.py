@@ -45,7 +45,10 @@ class Baseline(NamedTuple):
 
 
 def take_baseline(context: Context) -> Baseline | None:
-    """Return the cluster's current state, or None for a CIB file or a cluster that cannot be read."""
+    """Capture the CIB and cluster status before a change, so that new failures can be detected afterwards.
+
+    Return None for a CIB file or a cluster that cannot be read.
+    """
     with suppress(HashellError):
         if not context.is_file:
             return Baseline(context.cib(), context.board())
@@ -55,10 +58,11 @@ def take_baseline(context: Context) -> Baseline | None:
 def wait_for_transition(
     context: Context, baseline: Baseline | None, seconds: float = DEFAULT_SECONDS, goals: Sequence[Goal] | None = None
 ) -> ExitCode:
-    """Wait until the DC is idle, and return TIMEOUT if it stays busy. A CIB file needs no waiting.
+    """Wait until the DC has finished its transition, and return the exit code OK or TIMEOUT.
 
-    Raises HashellError if a failure since `baseline` has left a resource down or a node fenced. Unless `goals` is None,
-    it also does if one of them is unmet, or if a resource that was changed since `baseline` is not as configured.
+    Raises HashellError if a failure since the `baseline` snapshot has left a resource down or a node fenced. Unless
+    `goals` is None, it also raises if a requested state was not reached, or if a changed resource is not as configured.
+    A CIB file needs no waiting.
     """
     if context.is_file:
         return ExitCode.OK

@@ -29,7 +29,7 @@ _SAME_SECONDS = 1.0
 
 @dataclass(frozen=True)
 class _CacheEntry:
-    """A cached agent lookup. `stamp` identifies the local file's version, and `when` is monotonic time."""
+    """The cached metadata of one agent, with the agent file's version and the monotonic time of the lookup."""
 
     info: AgentInfo | None
     stamp: object
@@ -135,7 +135,7 @@ class ClusterAgents:
         return known.info
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Return the nodes of the running cluster that have an agent which is not installed locally.
+        """Return the other cluster nodes on which an agent is installed, for an agent that is missing locally.
 
         Return None for a CIB file, or if no responding node has it but some did not respond.
         """
@@ -162,7 +162,7 @@ class ClusterAgents:
         return networks.hold(address) if networks is not None else None
 
     def owner_of(self, address: str) -> str:
-        """Return the node that has this address as its own, or "" if none is known to."""
+        """Return the name of the cluster node that an IP address belongs to, or "" if none is known."""
         networks = self._node_networks()
         return networks.owner_of(address) if networks is not None else ""
 
@@ -264,7 +264,7 @@ def _with_fallback_agent_dir(settings: NodeSettings) -> NodeSettings:
 
 
 def build_agent_info(metadata: AgentMetadata, standard: str = "", provider: str = "", agent: str = "") -> AgentInfo:
-    """Convert agent metadata into an AgentInfo, adding the catalogue's hints for its parameters."""
+    """Convert an agent's metadata into an AgentInfo, adding hashell's built-in hints for known parameters."""
     from hashell.ra.catalogue import Hint, hints_of
 
     hints = hints_of(standard, provider, agent)

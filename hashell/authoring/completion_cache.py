@@ -84,12 +84,12 @@ class CompletionCache:
 
     @property
     def agents(self) -> CompletionCache:
-        """The provider of agent names and metadata, which is this cache itself."""
+        """The source of agent names and metadata for completion. The cache implements that interface itself."""
         return self
 
     @property
     def config(self) -> Configuration:
-        """The working copy if there is one, otherwise the last CIB read."""
+        """The configuration used for completion: the user's uncommitted working copy, or else the cached CIB."""
         return self._working() or self.snapshot.config or self._empty
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
@@ -123,14 +123,14 @@ class CompletionCache:
         return self._infos.get(name)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Return None (unknown), because nodes are not queried for agents during typing."""
+        """Report the nodes that have an agent as unknown (None), because querying them would delay typing."""
         return None
 
     def near(self, standard: str, agent: str) -> str:
         return find_similar_agent(standard, agent, [candidate.text for candidate in self._cached_candidates("agents")])
 
     def has_network(self, address: str) -> bool | None:
-        """Return None (unknown), because nodes are not queried for subnets during typing."""
+        """Report as unknown (None) whether an address is in a node's subnet, because a query would delay typing."""
         return None
 
     def owner_of(self, address: str) -> str:
@@ -182,7 +182,7 @@ class CompletionCache:
         self._thread.join(timeout=2.0)
 
     def renew(self) -> None:
-        """Drop the data that a command may have changed, and reload the CIB."""
+        """Invalidate the completion candidates that a shell command may have changed, and queue a CIB reload."""
         for key in [k for k in self._disk if k[0] in _CHANGING]:
             self._asked.discard(key)
             del self._disk[key]

@@ -35,7 +35,7 @@ def check_fencing_loss(before: Cib, after: Cib) -> Iterator[Diagnostic]:
 
 
 def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
-    """Yield a warning if a device is added while fencing stays disabled, since the user will expect it to work."""
+    """Yield a warning if a change adds a fence device that has no effect because fencing stays disabled."""
     new = sorted(_devices(after) - _devices(before, stopped=True))
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
         message = f"has no effect while fencing is disabled (stonith-enabled): {_HARM}"

@@ -130,7 +130,7 @@ class LineHighlighter:
         yield from self._unusable_values(words, keyword, statement.element)
 
     def _unusable_values(self, words: list[Word], keyword: str, element: Any) -> Iterator[tuple[Word, str]]:
-        """Yield the words whose values are invalid for the cluster or the agent, with their errors."""
+        """Yield (word, error message) for each invalid attribute, parameter or rule value in a crm statement."""
         faults = [*find_invalid_attributes(element), *find_invalid_defaults(element, keyword)]
         if keyword in ("primitive", "rsc_template") and len(words) > 2:
             faults += find_invalid_parameters(element, self._known.parameters(words[2].text) or {})

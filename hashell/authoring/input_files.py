@@ -16,7 +16,7 @@ URL_SCHEMES = ("http://", "https://", "file://")
 
 
 def read_source(path: str, limit: int = MAX_TEXT_BYTES, *, urls: bool = True) -> str:
-    """Return the decoded text of the input. Raises HashellError (UnreadableFile)."""
+    """Read text from a file, a URL or `-` (standard input). Raises HashellError (UnreadableFile)."""
     text = decode_text(read_source_bytes(path, limit, urls=urls))
     if text.count("\n") > MAX_LINES:
         raise _build_error(path, f"{OVER_LIMIT} {MAX_LINES:,} lines")
@@ -24,7 +24,10 @@ def read_source(path: str, limit: int = MAX_TEXT_BYTES, *, urls: bool = True) ->
 
 
 def read_source_bytes(path: str, limit: int, *, urls: bool = True) -> bytes:
-    """Return the input, which may have at most `limit` bytes. Raises HashellError (UnreadableFile)."""
+    """Read bytes from a file, a URL or `-` (standard input).
+
+    Raises HashellError (UnreadableFile) if the input is unreadable or longer than `limit` bytes.
+    """
     try:
         if path == "-":
             return read_stream(getattr(sys.stdin, "buffer", None) or io.BytesIO(encode_text(sys.stdin.read())), limit)

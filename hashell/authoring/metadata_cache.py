@@ -45,7 +45,10 @@ class MetadataCache:
 
     @staticmethod
     def _read(path: Path) -> tuple[object, str]:
-        """Return a cache file's stamp and text. Raises OSError, or ValueError if the file is not usable."""
+        """Read an agent's cache file, and return the recorded version of the agent file and the metadata text.
+
+        Raises OSError, or ValueError if the cache file is expired, truncated or owned by another user.
+        """
         state = path.stat()
         if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _MAX_AGE_SECONDS:
             raise ValueError("the cache file has expired or belongs to another user")

@@ -20,7 +20,10 @@ _SECONDS = 15.0
 
 @dataclass(frozen=True)
 class Answer:
-    """A command's result on one node. `said` is its output, or None if it failed; `silent` means no response."""
+    """The result of running a shell command on another node.
+
+    `said` is the output, or None if the command failed. `silent` is true if the node did not respond.
+    """
 
     node: str
     said: str | None = None
@@ -28,7 +31,10 @@ class Answer:
 
 
 class NodeAgents:
-    """A cached lookup of other nodes' agents. `environ` selects the cluster, and `root` is their OCF root."""
+    """Finds the agents installed on the other cluster nodes, and caches the results.
+
+    The environment variables in `environ` select the cluster, and `root` is the nodes' OCF root directory.
+    """
 
     def __init__(self, environ: Mapping[str, str], root: Path) -> None:
         self._environ, self._root = environ, root

@@ -15,7 +15,7 @@ _KNOWN_SECONDS = 30.0
 
 
 class NodeFiles:
-    """A cached lookup of paths on the cluster's nodes. `environ` selects the cluster."""
+    """Checks whether paths exist on the nodes of the cluster that the environment selects, with caching."""
 
     def __init__(self, environ: Mapping[str, str], clock: Callable[[], float] = time.monotonic) -> None:
         self._environ, self._clock = environ, clock

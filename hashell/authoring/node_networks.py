@@ -22,7 +22,7 @@ _ROUTES = "PATH=$PATH:/usr/sbin:/sbin; ip -o -4 route show && { ip -o -6 route s
 
 
 class NodeNetworks:
-    """A cached lookup of the nodes' routing tables. `environ` selects the cluster."""
+    """Reads and caches the routing tables of the nodes in the cluster that the environment selects."""
 
     def __init__(self, environ: Mapping[str, str], clock: Callable[[], float] = time.monotonic) -> None:
         self._environ, self._clock = environ, clock

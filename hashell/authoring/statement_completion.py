@@ -44,7 +44,10 @@ _OP_WORDS = ("interval=", "timeout=", "role=", "on-fail=", "enabled=", "start-de
 
 
 def complete_statement(source: Source, words: list[str], current: str) -> list[Candidate]:
-    """Return completions for the partial word `current`. `words` precede it and start with the statement keyword."""
+    """Return completion candidates for the word being typed in a crm statement.
+
+    `words` holds the preceding words, starting with the statement keyword.
+    """
     keyword, given = words[0], words[1:]
     try:
         if "=" in current and (found := _complete_value(source, keyword, given, current.partition("=")[0])):

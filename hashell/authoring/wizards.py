@@ -185,7 +185,7 @@ def _files() -> dict[str, Path]:
 
 
 def _resolve_alias(name: str) -> str:
-    """Return the wizard that has this crmsh script name as an alias, or ''."""
+    """Translate a crmsh script name to the name of the equivalent wizard, or '' if there is none."""
     for stem, path in sorted(_files().items()):
         first = path.read_text(encoding="utf-8", errors="replace").partition("\n")[0]
         if re.match(r"names = .*" + re.escape(json.dumps(name)), first):

@@ -1,4 +1,4 @@
-"""The working copy behind the configure level: reading, applying, checking and committing.
+"""The working copy of the CIB that the shell's `configure` commands edit, validate and commit.
 
 See docs/reference/crm-language.md 5.1 and 5.3.
 """
@@ -131,20 +131,20 @@ class Workspace:
         return merge(self._base, self.config.root, current).clashes
 
     def ours(self, current: Element) -> Element:
-        """Return the current CIB merged with the uncommitted changes, resolving all conflicts in their favour."""
+        """Merge the user's uncommitted changes into the current CIB and return it; the user wins every conflict."""
         settled = {clash.owner: True for clash in self.clashes(current)}
         return merge(self._base, self.config.root, current, settled).root
 
     @property
     def original(self) -> Configuration:
-        """The unmodified configuration, built on first use."""
+        """The configuration without the user's uncommitted changes, built on first use."""
         if self._original is None:
             self._original = Configuration(self._base, self.agents, self.parser)
             self._apply_preferences(self._original)
         return self._original
 
     def choose(self, choices: WorkspaceOptions) -> None:
-        """Apply new user preferences."""
+        """Apply new display and validation preferences to the working copy of the CIB."""
         self._choices = choices
         for config in (self.config, *([self._original] if self._original is not None else [])):
             self._apply_preferences(config)
@@ -162,12 +162,12 @@ class Workspace:
         return self._start != text
 
     def mark_planned(self, plan: object) -> None:
-        """Record that `plan` was shown as the preview of the pending changes."""
+        """Remember which predicted cluster actions the user was shown as a preview of the uncommitted changes."""
         self._planned = _canonical_text(self.config), plan
 
     @property
     def only_planned(self) -> bool:
-        """Whether the working copy is unchanged since the last preview."""
+        """Whether the working copy of the CIB is unchanged since the user last previewed its effects."""
         return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
@@ -223,7 +223,7 @@ class Workspace:
             self._warn(before)
 
     def apply(self, statements: Iterable[Statement], mode: Mode) -> None:
-        """Apply statements. Raises HashellError with nothing changed."""
+        """Apply crm statements to the working copy as one undoable step. Raises HashellError with nothing changed."""
         from hashell.grammar.edit.apply import apply_statements
 
         with self.change():
@@ -309,9 +309,10 @@ class Workspace:
         return [_with_command(f, names) for f in refused], [_with_command(f, names) for f in found]
 
     def faults(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
-        """Return the schema errors, and the semantic and fencing findings for changed (or all) objects.
+        """Validate the working copy of the CIB, and return (schema errors, semantic and fencing problems).
 
-        Nothing is checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
+        By default, the semantic checks cover only changed objects. Nothing is checked if ACLs hide part of the CIB,
+        because the missing parts would cause false errors.
         """
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
@@ -364,10 +365,10 @@ class Workspace:
         return [downgrade_to_warning(f) if f in old else f for f in found]
 
     def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """Turn the ordering cycles that must not block a commit into warnings.
+        """Downgrade validation errors about pre-existing ordering cycles to warnings.
 
-        A cycle that the cluster already has would block other repairs. A CIB file without node states also accepts
-        cycles that the user wrote out, as in crmsh.
+        They would otherwise block other repairs. As in crmsh, a CIB file without node states also accepts new cycles
+        that the user wrote explicitly.
         """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
@@ -383,9 +384,9 @@ class Workspace:
         ]
 
     def _is_explicit(self, cycle: OrderCycle) -> bool:
-        """Return whether an ordering cycle was present as soon as all of its constraints were defined.
+        """Return whether the user wrote an ordering cycle directly, rather than causing it by a later edit.
 
-        Otherwise a later edit introduced the cycle.
+        That is so if the cycle exists in the earliest undo state that has all of its constraints.
         """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
@@ -458,11 +459,14 @@ class Workspace:
 
     @property
     def was_refused(self) -> bool:
-        """Whether a commit of exactly these changes has already failed."""
+        """Whether a commit of the working copy, in exactly its current state, has already failed."""
         return bool(self._refused) and self._refused == _canonical_text(self.config)
 
     def _commit(self, shown: Element | None) -> None:
-        """Send the changes, merging them with non-conflicting concurrent commits. Raises HashellError."""
+        """Write the working copy's changes to the CIB, merging non-conflicting concurrent commits.
+
+        Raises HashellError.
+        """
         base, mine = self._base, self.config.root
         meanwhile: list[Element] = []
 
@@ -570,9 +574,9 @@ def _merge_or_raise(
 
 
 def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
-    """Add a `configure edit` hint to a finding, unless it already suggests a command.
+    """Add a `configure edit` hint to a validation error, unless it already suggests a command.
 
-    `names` are the objects that will still exist after the current command.
+    The hint is added only for objects in `names`, those that will still exist after the current command.
     """
     if not isinstance(finding, CheckError) or finding.owner not in names or commands_in(finding.hint):
         return finding
@@ -581,12 +585,12 @@ def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
 
 
 def is_fatal(finding: Diagnostic) -> bool:
-    """Return whether a finding blocks even a forced commit."""
+    """Return whether a validation error is severe enough to block even a forced commit."""
     return isinstance(finding, CheckError) and finding.fatal
 
 
 def downgrade_to_warning(finding: Diagnostic) -> Diagnostic:
-    """Downgrade a non-fatal error to a warning, as in relaxed mode."""
+    """Convert a non-fatal validation error to a warning, and return any other diagnostic unchanged."""
     if finding.severity is not Severity.ERROR or is_fatal(finding):
         return finding
     return CheckWarning(message=finding.text(), hint=finding.remedy(), place=finding.place)

@@ -55,7 +55,7 @@ class Cluster(ABC):
 
     @property
     def record(self) -> Record:
-        """The rollback record of committed changes."""
+        """The user's on-disk history of changes committed to this cluster, kept for rolling them back."""
         if self._record is None:
             from hashell.client.undo.record import Record
 
@@ -81,7 +81,7 @@ class Cluster(ABC):
         """Return the whole CIB, including the status section."""
 
     async def commit(self, old: etree._Element, new: etree._Element) -> None:
-        """Apply the difference between `old` and `new`, provided that the configuration still equals `old`.
+        """Commit an edited CIB, provided that the cluster's configuration has not changed since it was read.
 
         Raises HashellError with Conflict after a concurrent change, or with Refused if the cluster rejects it. Callers
         should normally use `change`, which retries on conflict.

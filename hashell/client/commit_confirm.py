@@ -37,7 +37,7 @@ class UnconfirmedChange:
 
     @property
     def seconds(self) -> float:
-        """The seconds left to confirm the change."""
+        """The seconds left to confirm this configuration change before it is rolled back automatically."""
         return self.until - time.time()
 
 
@@ -53,7 +53,7 @@ async def publish_decision(settings: NodeSettings, mark: str, *, stays: bool) ->
 
 
 async def is_change_confirmed(settings: NodeSettings, mark: str) -> bool:
-    """Return whether a user has confirmed the change."""
+    """Return whether a user on any node has confirmed a change that would otherwise be rolled back."""
     return f"{mark} {_KEPT}" in (await _read_attribute(settings)).values()
 
 
@@ -65,13 +65,19 @@ async def list_unconfirmed(settings: NodeSettings) -> list[UnconfirmedChange]:
 
 
 async def read_decision(settings: NodeSettings, change: UnconfirmedChange) -> bool | None:
-    """Return whether a change was kept, or None while that is undecided."""
+    """Return whether a change that needed confirmation was kept (True) or rolled back (False).
+
+    Return None while that is undecided.
+    """
     mark, _, word = (await _read_attribute(settings)).get(change.node, "").partition(" ")
     return {_STAYS: True, _BACK: False}.get(word) if mark == change.mark else None
 
 
 async def confirm_change(settings: NodeSettings, change: UnconfirmedChange) -> bool | None:
-    """Confirm a change. Return whether that was in time, or None if the rollback process does not respond."""
+    """Confirm a configuration change to prevent its automatic rollback, and return whether that was in time.
+
+    Return None if the rollback process does not respond.
+    """
     if (decided := await read_decision(settings, change)) is not None:
         return decided
     await _call_attrd(
@@ -84,7 +90,7 @@ async def confirm_change(settings: NodeSettings, change: UnconfirmedChange) -> b
 
 
 async def _read_attribute(settings: NodeSettings) -> dict[str, str]:
-    """Return the value of the confirmation attribute by node name."""
+    """Return each node's value of the private attribute that tracks changes awaiting confirmation."""
     found = await _call_attrd(settings, lambda manager: manager.query(_NOTE)) or {}
     return {node: note for node, note in found.items() if note}
 

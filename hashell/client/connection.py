@@ -1,4 +1,4 @@
-"""A synchronous wrapper around `Cluster` that connects on first use and reconnects after `end`."""
+"""A synchronous wrapper around the asynchronous `Cluster` client, which connects on demand."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ class Connection:
         return self.run(work) if self.cluster().live else _run_without_loop(work)
 
     def cluster(self) -> Cluster:
-        """Return the underlying `Cluster`, opened on first use and kept until `end`."""
+        """Return the asynchronous `Cluster` client, connecting first if necessary."""
         if self.opened is None:
             from hashell.client.cluster_source import FileSource
 
@@ -140,7 +140,7 @@ class Connection:
         self.result_of(cluster.check_stored())
 
     def approve_change(self) -> None:
-        """Run the approval hook that precedes cluster changes, unless it has already passed on this connection."""
+        """Call the `before_change` hook, which may veto cluster changes, unless it has already approved them."""
         if not self._is_approved:
             self.before_change()
             self._is_approved = True
@@ -154,7 +154,7 @@ class Connection:
     def change(
         self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
     ) -> tuple[etree._Element, Cib]:
-        """Apply `edit` through `Cluster.change`, and return the CIB before and after."""
+        """Apply an editing function to the configuration, commit it, and return the CIB before and after."""
         self.approve_change()
         return self.result_of(self.cluster().change(edit, read=read))
 
@@ -166,7 +166,10 @@ class Connection:
             return self.read_saved_cib(self.place(), error)
 
     def read_saved_cib(self, place: Source, error: HashellError) -> etree._Element:
-        """Return the last saved CIB of an unreachable cluster, with a warning. Raises `error` if there is none."""
+        """Return the CIB last saved on disk, with a warning, as a fallback when the cluster is unreachable.
+
+        Raises the original connection error if there is none.
+        """
         from hashell.client.saved_cib import find_saved_cib
 
         found = find_saved_cib(place, error)

@@ -201,7 +201,7 @@ class Note(Diagnostic):
 
 
 class HostChanged(Note):
-    """Signals that a host was modified, for `changed` in a command's result. It is not printed."""
+    """An unprinted diagnostic that marks a command's result as `changed` because a host was modified."""
 
 
 class Warned(FreeTextDiagnostic):

@@ -73,7 +73,7 @@ def find_storage_failure(reports: Sequence[StorageReport], nodes: int) -> Change
 
 
 def describe_storage_problems(reports: Iterable[StorageReport]) -> list[Diagnostic]:
-    """Return a warning for each failing disk and each discarded configuration."""
+    """Return warnings about nodes that cannot write the CIB to disk or that discarded a configuration."""
     problems: list[Diagnostic] = []
     for report in reports:
         if report.error:

@@ -95,11 +95,14 @@ class Guard:
         return self.process.poll() not in (None, 0, _KEPT)
 
     def was_kept(self) -> bool:
-        """Return whether the change was confirmed, on this or another node."""
+        """Return whether a user on any node confirmed the CIB change, preventing its automatic rollback."""
         return self.process.poll() == _KEPT
 
     def keep(self) -> bool:
-        """Confirm the change, and return whether that was in time. May block for several seconds."""
+        """Confirm the CIB change to cancel its automatic rollback, and return whether that was in time.
+
+        May block for several seconds.
+        """
         stdin, stdout = self.process.stdin, self.process.stdout
         assert stdin is not None and stdout is not None
         with contextlib.suppress(OSError, ValueError):  # the guard has exited, or an earlier call closed the pipe
@@ -113,7 +116,7 @@ class Guard:
 
 
 def main() -> int:
-    """Wait for confirmation, roll the change back if none arrives, and return the exit code."""
+    """Run the background process that reverts a CIB change unless a user confirms it; return the exit code."""
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     source = sys.stdin.buffer

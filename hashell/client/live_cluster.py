@@ -448,7 +448,10 @@ class LiveCluster(Cluster):
         raise HashellError(Refused(what=f"failing {resource}", reason=f"it was never active on {node}"))
 
     async def _check_delete_permission(self, places: list[HistoryPlace]) -> None:
-        """Raise if ACLs forbid deleting these history entries. The attribute manager itself does not check ACLs."""
+        """Raise if ACLs forbid the user to delete the given resource operation history.
+
+        The attribute manager itself does not check ACLs.
+        """
         for place in places if os.geteuid() or self._cib.user else ():
             await self._require_write_access(place.path, place.forgetting)
 

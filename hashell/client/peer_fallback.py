@@ -51,7 +51,7 @@ async def wait_for_fencing_result(settings: NodeSettings, node: str, client: str
 
 
 async def _events(settings: NodeSettings, node: str) -> list[FencingEvent]:
-    """Return one fencer's history for `node`, or [] if it does not respond."""
+    """Ask a peer node's fencer for the fencing history of a target node. Return [] if it does not respond."""
     fencer = FencerClient(settings, name="hashell")
     with contextlib.suppress(IpcError, TimeoutError, OSError):
         try:

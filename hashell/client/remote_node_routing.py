@@ -23,7 +23,7 @@ def is_remote(cib: etree._Element, node: str) -> bool:
 
 
 def host_of(cib: etree._Element, node: str) -> str:
-    """Return the node that hosts the connection to `node`, or ""."""
+    """Return the cluster node that runs a remote or guest node's connection resource, or "" if none does."""
     for state in cib.iterfind("status/node_state"):
         for entry in state.iterfind("lrm/lrm_resources/lrm_resource"):
             if entry.get("id") == node and entry.get("type") == "remote" and _is_connected(entry):

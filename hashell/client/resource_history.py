@@ -34,7 +34,7 @@ class HistoryPlace:
 
     @property
     def path(self) -> str:
-        """The XPath of this entry in the CIB."""
+        """The XPath of this resource's operation history in the CIB's status section."""
         return f"//node_state[@uname='{self.node}']/lrm/lrm_resources/lrm_resource[@id='{self.agent.id}']"
 
     @property

@@ -18,7 +18,7 @@ from hashell.settings import NodeSettings, embedded_dir
 
 @dataclass(frozen=True)
 class LastKnown:
-    """A saved CIB with its time in epoch seconds. `words` is the notice that must be shown with it."""
+    """The CIB that a node last saved to disk, with its time (epoch seconds) and a notice to show to the user."""
 
     cib: etree._Element
     when: int

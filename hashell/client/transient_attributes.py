@@ -15,7 +15,10 @@ _POLL_SECONDS = 0.1
 
 
 async def clear_transient(cluster: Cluster, node: str, attribute: str) -> None:
-    """Delete a transient attribute, and wait until the CIB shows that or the timeout expires. Raises HashellError."""
+    """Delete a transient node attribute, and wait a limited time for it to disappear from the CIB.
+
+    Raises HashellError.
+    """
     if not cluster.live or not find_transient_pairs(await cluster.newest(), node, attribute):
         return
     await cluster.set_attribute(node, attribute, None)
@@ -25,7 +28,10 @@ async def clear_transient(cluster: Cluster, node: str, attribute: str) -> None:
 
 
 async def clear_transient_if_false(cluster: Cluster, node: str, attribute: str) -> None:
-    """Delete a transient attribute if it is false, because it would override the permanent one. Raises HashellError."""
+    """Delete a false transient node attribute, which would override the permanent one of the same name.
+
+    Raises HashellError.
+    """
     pairs = find_transient_pairs(await cluster.newest(), node, attribute) if cluster.live else []
     if not all(is_true(pair.get("value")) for pair in pairs):
         await clear_transient(cluster, node, attribute)

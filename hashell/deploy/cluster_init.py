@@ -79,7 +79,7 @@ def check_stopped(old: CorosyncText | None) -> None:
 
 
 def own_addresses(options: Options) -> list[str]:
-    """Return this host's address on each link. Raises HashellError."""
+    """Return this host's IP address for each Corosync link of the new cluster. Raises HashellError."""
     return [find_local_address(word, ipv6=options.ipv6) for word in options.addresses or [""]]
 
 
@@ -170,7 +170,10 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
 
 
 def new_conf(tell: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
-    """Inspect this host and `hosts`, and return a corosync.conf for them. Raises HashellError."""
+    """Generate a new cluster's corosync.conf from its hosts' addresses and scheduling latency.
+
+    Raises HashellError.
+    """
     with ThreadPoolExecutor(max_workers=1) as beside:
         watched = beside.submit(scheduling_latency.measure_latency, [this_host(), *hosts])
         links = _links(own_addresses(options), _addresses_of(hosts, ipv6=options.ipv6), hosts)

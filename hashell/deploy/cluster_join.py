@@ -92,7 +92,7 @@ class JoinTarget:
         return validate_conf(str(text), bundled=True)
 
     def is_done(self, running: LocalCluster) -> bool:
-        """Return whether this host is already an online member with the same corosync.conf."""
+        """Return whether this host has already joined: it is online and has the cluster's corosync.conf."""
         settings, new = NodeSettings(), self.new_conf()
         try:
             same = read_text(settings.corosync_conf) == new and settings.authkey.exists()
@@ -186,7 +186,7 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
 
 
 def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
-    """Return this host's address on each link. Raises HashellError."""
+    """Choose this host's IP address for each Corosync link of the cluster to join. Raises HashellError."""
     links = text.links()
     me = local_hostname()
     wanted = [find_local_address(word) for word in options.addresses]
@@ -341,9 +341,9 @@ def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
 
 
 def _check_votes(contact: Host, text: CorosyncText) -> None:
-    """Raise HashellError if adding this node's expected vote would cost the cluster quorum until it starts.
+    """Raise HashellError if the cluster would lose quorum between adding the joining node and starting it.
 
-    `text` is the new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
+    Reloading the new corosync.conf raises the expected votes, also for any nodes whose join was interrupted.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
     votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}

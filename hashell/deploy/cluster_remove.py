@@ -58,9 +58,9 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
 def remove(
     tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], names: Sequence[str], *, force: bool
 ) -> None:
-    """Remove the nodes `names` from the cluster on `hosts`. Raises HashellError.
+    """Permanently remove the named nodes from the cluster. Raises HashellError.
 
-    force: also remove unreachable nodes, and skip the quorum check.
+    `force` also removes unreachable nodes, and skips the quorum check.
     """
     with lock_node_list(tell, hosts):
         gone = [host for host in hosts if host.name in names]
@@ -178,9 +178,10 @@ def _check_same_cluster(host: Host, left: CorosyncText) -> None:
 
 
 def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
-    """Return the removal plan: stop the nodes and update the others (reversible), then delete files (irreversible).
+    """Return the steps that remove nodes: stop them, update the remaining nodes, then delete their files.
 
-    absent: hosts in `gone` on which nothing is run. Raises HashellError.
+    Only the final deletions cannot be rolled back. No command is run on the hosts listed in `absent`. Raises
+    HashellError.
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
@@ -282,7 +283,7 @@ def _delete_node(manager: Host | None, name: str, tell: ProgressCallback) -> Non
 
 
 def _relay(said: Sequence[str], tell: ProgressCallback) -> None:
-    """Forward the notes and warnings in the output of `node delete`."""
+    """Pass the notes and warnings printed by a `node delete` command to the progress callback."""
     for line in said:
         kind, _, text = line.partition(": ")
         if kind == "note" and not text.startswith("hanging"):

@@ -36,7 +36,7 @@ class LocalCluster(Protocol):
         """Return a node's state as `status` shows it, or "unknown" if there is no such node."""
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
-        """Raise HashellError if, according to `cib`, resources would stay active on `node` after its removal."""
+        """Raise HashellError if the CIB shows that removing a node would leave resources running on it."""
 
     def is_idle(self) -> bool:
         """Return whether the cluster is running with no active resources."""

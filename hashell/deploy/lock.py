@@ -21,9 +21,9 @@ _NOTIFY_AFTER_SECONDS = 1.0
 
 @contextmanager
 def lock_node_list(tell: ProgressCallback, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
-    """Lock the node list of the cluster on `hosts` for the duration of the block.
+    """Hold the cluster-wide lock that serializes node additions and removals during a `with` block.
 
-    The lock is taken on the first reachable host and is released when the connection closes. Raises HashellError.
+    The lock is taken on the first reachable host and is released when the connection to it closes. Raises HashellError.
     """
     path = path or _LOCK
     command = (

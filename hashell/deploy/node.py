@@ -133,7 +133,10 @@ def start(tell: ProgressCallback) -> None:
 
 
 def _last_journal_line(began: int) -> str:
-    """Return hashelld's last journal line since `began`, because systemctl does not print why a start failed."""
+    """Return hashelld's last journal line since a given time, to explain a failed start.
+
+    systemctl does not print the reason itself.
+    """
     words = ["journalctl", "-q", "-u", UNIT, "-t", "hashelld", "-S", f"@{began}", "-n", "1", "-o", "cat"]
     return subprocess.run(words, capture_output=True, text=True).stdout
 

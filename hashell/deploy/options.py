@@ -59,7 +59,7 @@ class Options:
             check_name(value)
 
     def settle(self) -> None:
-        """Fill in defaults and validate the options. Raises HashellError."""
+        """Validate the options of `cluster init` or `cluster join`, and fill in defaults. Raises HashellError."""
         if self.transport not in ("", *TRANSPORTS):
             raise failed(
                 f"hashell does not support multicast transports ({self.transport})",

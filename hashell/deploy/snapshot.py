@@ -53,9 +53,9 @@ class Snapshot:
     """The Corosync files, CIB directories and enabled units of some hosts before a change."""
 
     def __init__(self, hosts: Sequence[Host], further: Mapping[Path, int] | None = None) -> None:
-        """Back up the hosts' cluster files, and record their CIB directories and enabled units.
+        """Back up the hosts' cluster files, and record their CIB directories and enabled systemd units.
 
-        `further` maps additional files to back up to their permissions.
+        `further` lists additional files to back up, as a mapping from path to file mode.
         """
         self._hosts = hosts
         self._further = further or {}
@@ -70,7 +70,7 @@ class Snapshot:
     def restore(self, tell: ProgressCallback, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
         """Restore the hosts from the snapshot, then run any extra rollback callbacks. Failures become warnings.
 
-        stopped: hosts that ran no node before; their nodes are stopped first.
+        `stopped` lists the hosts on which the cluster was not running before; it is stopped there first.
         """
         faults: list[HashellError] = []
 
@@ -118,7 +118,7 @@ class Snapshot:
 
 
 def _stop_node(host: Host) -> None:
-    """Stop a host's node, even if it is still starting. Raises HashellError if it may still be running."""
+    """Stop a host's cluster services, even during startup. Raises HashellError if they may still be running."""
     program = shlex.join(python_command("hashell.cli")) if host.local else "hashell"
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
     if result.returncode:
@@ -145,7 +145,7 @@ def _read(host: Host, path: Path) -> bytes | None:
 
 
 def _cib_directories(host: Host) -> list[str]:
-    """Return the CIB directory, if any, followed by those of former clusters, oldest first."""
+    """Return a host's CIB directory, if any, followed by those archived from former clusters, oldest first."""
     cib = shlex.quote(str(host.settings.cib_dir))
     found = host.run(f"ls -d -- {cib} {cib}-* 2>/dev/null")
     return found.stdout.decode("utf-8", "replace").split("\n")[:-1]

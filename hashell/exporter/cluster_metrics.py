@@ -118,7 +118,7 @@ def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
 
 
 def _constraints(cib: etree._Element) -> GaugeMetricFamily:
-    """Return the location constraint scores as written. Rules and resource sets are not expanded."""
+    """Build the Prometheus metric of location constraint scores. Rules and resource sets are not expanded."""
     family = GaugeMetricFamily(
         PREFIX + "pacemaker_location_constraints",
         "Scores of location constraints",
@@ -134,7 +134,7 @@ def _constraints(cib: etree._Element) -> GaugeMetricFamily:
 
 
 def corosync_families(ring: RingView) -> Iterator[GaugeMetricFamily]:
-    """Yield the metrics for votes, members and links."""
+    """Yield the Prometheus metrics for Corosync's quorum votes, members and network links."""
     if ring.votes is not None:
         yield from _votes(ring, ring.votes)
     rings = GaugeMetricFamily(

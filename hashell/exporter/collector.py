@@ -28,7 +28,10 @@ _Reader = Callable[[], Coroutine[Any, Any, Iterable[GaugeMetricFamily]]]
 
 
 class ClusterCollector:
-    """A collector for prometheus_client. `collect` never raises. The `storage` metrics need root."""
+    """A Prometheus collector that queries the cluster on each scrape and never raises.
+
+    `storage` enables the SBD and DRBD metrics, which need root.
+    """
 
     def __init__(self, source: Source, *, storage: bool = True) -> None:
         self._source, self._storage = source, storage

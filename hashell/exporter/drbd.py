@@ -40,7 +40,7 @@ _Object = Mapping[str, Any]
 
 
 async def collect(program: str) -> list[GaugeMetricFamily]:
-    """Query the drbdsetup `program` and return the metrics. Raises OSError if it fails or its output is invalid."""
+    """Run drbdsetup and return the DRBD metrics. Raises OSError if it fails or its output is invalid."""
     output = await asyncio.to_thread(read_output, program, "status", "--json")
     try:
         return build_families(json.loads(output))
@@ -49,7 +49,7 @@ async def collect(program: str) -> list[GaugeMetricFamily]:
 
 
 def collect_split_brains() -> GaugeMetricFamily:
-    """Return the split-brain metric, which does not depend on drbdsetup."""
+    """Return the DRBD split-brain metric. It is read from marker files, so it works even if drbdsetup fails."""
     return build_split_brain_family(sorted(glob.glob(f"{_MARKER}?*-?*", root_dir=SPLIT_BRAIN_DIRECTORY)))
 
 

@@ -43,7 +43,7 @@ class HealthCollector:
         self._latest = report, time.time()
 
     def refresh_forever(self) -> None:
-        """Run the checks periodically; meant for a daemon thread."""
+        """Rerun the health checks periodically to keep their metrics current. Meant for a daemon thread."""
         while True:
             self.refresh()
             time.sleep(INTERVAL)

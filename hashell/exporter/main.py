@@ -45,7 +45,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def main(argv: list[str]) -> int:
-    """Serve until interrupted. Returns the exit code."""
+    """Run `hashell exporter`: serve Prometheus metrics until interrupted, and return the exit code."""
     try:
         options = build_parser().parse_args(argv)
     except SystemExit as error:

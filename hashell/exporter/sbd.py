@@ -17,7 +17,7 @@ _TIMEOUT_LINE = re.compile(r"^Timeout \((watchdog|msgwait)\) *: *(\d+)", re.MULT
 
 
 async def collect(program: str) -> list[GaugeMetricFamily]:
-    """Read the header of each disk in SBD_DEVICE with the sbd `program`, and return the metrics."""
+    """Read the header of each disk in SBD_DEVICE with `sbd dump`, and return the Prometheus metrics."""
     devices = split_devices([read_variables().get("SBD_DEVICE", "")])
     dumps = await asyncio.gather(*(asyncio.to_thread(_dump_header, program, device) for device in devices))
     return build_families(dict(zip(devices, dumps, strict=True)))

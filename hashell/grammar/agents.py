@@ -68,7 +68,7 @@ class AgentInfo:
         return "promote" in names and "demote" in names
 
     def action(self, name: str, role: str = "") -> Action | None:
-        """Return the advertised action with this name, preferring the one for `role`."""
+        """Look up an action by name in the agent's metadata, preferring the entry for the given role."""
         found = [a for a in self.actions if a.name == name]
         return next((a for a in found if role and a.role == role), found[0] if found else None)
 
@@ -121,7 +121,7 @@ class NoAgents:
 
 
 def find_similar_agent(standard: str, agent: str, names: Iterable[str]) -> str:
-    """Return the full name in `names` that has this class and is most similar to `agent`, or "" if none is close."""
+    """Suggest the known agent of the same class that is closest to a misspelt name, or "" if none is close."""
     own = {name.rpartition(":")[2].lower(): name for name in names if name.startswith(f"{standard}:")}
     return own.get(spelling.closest_match(agent.lower(), own, 0.75), "")
 

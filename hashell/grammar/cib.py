@@ -62,9 +62,10 @@ class Cib:
 
     @contextlib.contextmanager
     def attempt(self) -> Iterator[Element]:
-        """Roll back all changes made in the block if it raises. Yields the document as it was before the block.
+        """Make the CIB edits in a `with` block atomic: roll them back if the block raises.
 
-        Changes are made to a copy, so the yielded document stays intact. A nested attempt joins the outer one.
+        Yields the original document, which stays intact because the edits go to a copy. A nested block is part of the
+        outer one.
         """
         if self._before is not None:
             yield self._before
@@ -121,7 +122,7 @@ class Cib:
     # -- objects -------------------------------------------------------------------------------------------
 
     def objects(self) -> list[Element]:
-        """Return all objects in document order, each container followed by its members."""
+        """Return all configuration objects in document order, each group, clone or bundle before its members."""
         out: list[Element] = []
         for section in self.configuration:
             if not isinstance(section.tag, str):
@@ -153,7 +154,10 @@ class Cib:
         return self._seen.get(name)
 
     def by_name(self) -> dict[str, Element]:
-        """Return all objects keyed by name. This is faster than `find` for many names that may be missing."""
+        """Return all configuration objects keyed by name.
+
+        This is faster than calling `find` for many names that may be missing.
+        """
         objects = sorted(self.objects(), key=lambda element: element.tag == "node")
         return {object_id(element): element for element in reversed(objects)}
 

@@ -73,7 +73,7 @@ class Configuration(Cib):
     # -- text ----------------------------------------------------------------------------------------------
 
     def style(self, reveal: bool = False) -> Style:
-        """Return the rendering options for the current document. `reveal` turns off the redaction of secrets."""
+        """Return the options for rendering this CIB as crm statements. Secrets are redacted unless `reveal` is set."""
         referenced = frozenset(
             e.get("id-ref", "") for e in self.configuration.iter(etree.Element) if e.get("id-ref") is not None
         )
@@ -100,7 +100,7 @@ class Configuration(Cib):
         return rendered.one_line() if one_line else rendered.pretty()
 
     def _name_agent(self, rendered: RenderedStatement, element: Element) -> None:
-        """Prefix the agent in a rendered statement with `ocf:heartbeat:` if it would resolve to another provider."""
+        """Spell out `ocf:heartbeat:` in a rendered primitive if its bare agent name would select another provider."""
         kind = element.get("type", "")
         if element.get("provider") != "heartbeat" or element.get("class") != "ocf" or element.get("template"):
             return
@@ -157,7 +157,7 @@ class Configuration(Cib):
     # -- show ----------------------------------------------------------------------------------------------
 
     def sorted(self, elements: list[Element]) -> list[Element]:
-        """Return the elements in the order in which `show` prints them."""
+        """Sort configuration objects into the order in which `configure show` prints them."""
 
         def key(element: Element) -> tuple[int, str]:
             rank = _SHOW_ORDER.get(keyword_of(element), 99)
@@ -167,7 +167,7 @@ class Configuration(Cib):
         return sorted(elements, key=key)
 
     def show(self, elements: list[Element] | None = None, *, reveal: bool = False, one_line: bool = False) -> str:
-        """Render the elements (all by default) as statements, without a trailing newline."""
+        """Render configuration objects (all by default) as crm statements, without a trailing newline."""
         chosen = self.objects() if elements is None else elements
         style = self.style(reveal)
         return "\n".join(self.text_of(e, style, one_line) for e in self.sorted(chosen))
@@ -205,9 +205,10 @@ class Configuration(Cib):
 
 
 def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
-    """Render a configuration object as a statement, using its normalized copy.
+    """Render a configuration object as a crm statement.
 
-    A fencing topology is rendered from the original element instead, because it needs the CIB's node list.
+    `bare` is the object's normalized copy, which is used except for a fencing topology: that needs the node list of the
+    original element's CIB.
     """
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 

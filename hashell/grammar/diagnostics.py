@@ -236,7 +236,7 @@ class UnknownNode(CheckWarning):
 
 
 class ChangeNote(Diagnostic):
-    """The requested change caused an additional change."""
+    """A note that tells the user about a side effect of a configuration change."""
 
     code: ClassVar[str] = "H230"
     severity: ClassVar[Severity] = Severity.NOTE

@@ -49,7 +49,7 @@ def _resource(config: Configuration, element: Element, depth: int) -> list[str]:
 
 
 def _anchor(config: Configuration, name: str) -> tuple[str, str]:
-    """Return the graph node for a resource's edges, and the subgraph to clip them at ('' for a primitive)."""
+    """Return the Graphviz node and subgraph at which edges to a resource end. A primitive's subgraph is ''."""
     element = config.find(name)
     if element is None or element.tag == "primitive":
         return name, ""

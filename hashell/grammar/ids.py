@@ -37,7 +37,10 @@ _KEYS: dict[str, tuple[str, ...]] = {
 
 
 class IdStore:
-    """The set of ids in use. Node ids have a separate namespace and are not included."""
+    """The XML ids in use in a CIB, for generating unique ones.
+
+    Node ids have their own namespace and are omitted.
+    """
 
     def __init__(self, ids: Iterable[str] = ()) -> None:
         self._used = dict.fromkeys(ids)
@@ -45,7 +48,7 @@ class IdStore:
 
     @classmethod
     def of(cls, root: etree._Element) -> IdStore:
-        """Create a store with all ids in the tree under `root`."""
+        """Create an `IdStore` that holds every id used in an XML tree."""
         return cls(e.get("id", "") for e in root.iter(etree.Element) if e.get("id"))
 
     def __contains__(self, ident: str) -> bool:
@@ -55,7 +58,7 @@ class IdStore:
         self._used[ident] = None
 
     def reserve(self, ident: str) -> None:
-        """Prevent generated ids from taking an id that a later statement sets explicitly."""
+        """Reserve an id that a later crm statement sets explicitly, so that no generated id collides with it."""
         self._reserved[ident] = None
 
     def _taken(self, ident: str) -> bool:

@@ -103,7 +103,10 @@ def find_related_objects(config: Configuration, name: str) -> list[Element]:
 
 
 def changed_statements(config: Configuration, original: Configuration) -> list[str]:
-    """Return the names of added, removed or modified objects. A change to a member does not count for its group."""
+    """Return the names of the objects that were added, removed or modified between two configurations.
+
+    A group does not count as modified when only a member's own definition changes.
+    """
     names = [
         object_id(element)
         for element in [*find_changed_objects(config, original), *find_changed_objects(original, config)]
@@ -118,7 +121,7 @@ def _render_statements(config: Configuration, names: list[str]) -> dict[str, str
 
 
 def find_changed_objects(config: Configuration, original: Configuration) -> list[Element]:
-    """Return the objects that are new or differ from the original."""
+    """Return the objects of an edited configuration that are new or differ from the original configuration."""
     before = original.by_name()
     return [element for element in config.objects() if not are_elements_equal(before.get(object_id(element)), element)]
 

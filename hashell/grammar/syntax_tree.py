@@ -151,9 +151,10 @@ def keyword_of(element: etree._Element) -> str:
 
 
 def keyword_of_xml(element: etree._Element, keyword: str) -> str:
-    """Return the statement keyword for a raw XML object, telling `op_defaults` from `rsc_defaults`.
+    """Return the crm keyword for an object given as raw XML.
 
-    Both use <meta_attributes>. For any other tag, the given keyword is returned.
+    A <meta_attributes> element is `op_defaults` if it has an operation expression, else `rsc_defaults`. For any other
+    tag, the given keyword is returned.
     """
     if element.tag != "meta_attributes":
         return keyword

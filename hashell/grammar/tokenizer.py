@@ -40,7 +40,7 @@ class Word:
 
     @property
     def typed(self) -> str:
-        """The word before quote removal."""
+        """This word as the user typed it, including any quotes."""
         return self._line.text[self.offset : self.offset + self.width]
 
     def place_at(self, offset: int) -> Place:
@@ -48,7 +48,7 @@ class Word:
         return self._line.place(self.offset + offset)
 
     def named(self, text: str) -> Word:
-        """Return a word with different text at the same location."""
+        """Return a copy of this token with different text but the same source location."""
         return Word(text, self._line, self.offset, self.width)
 
     def __repr__(self) -> str:
@@ -89,7 +89,7 @@ def logical_lines(text: str, file: str = "", first_line: int = 1) -> list[Logica
 
 
 def iter_lines(text: str, file: str = "", first_line: int = 1) -> Iterator[LogicalLine]:
-    """Yield the logical lines one by one, so that a reader can give up early."""
+    """Lazily yield the statements of a configuration text, with their continuation lines joined."""
     parts: list[str] = []
     length = 0
     comments: list[str] = []

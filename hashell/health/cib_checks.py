@@ -53,7 +53,7 @@ def check_configuration(context: Context) -> Iterator[Check]:
 
 
 def check_status(context: Context) -> Iterator[Check]:
-    """Report the problems and notices of `status`, pending nodes, and missing clone instances."""
+    """Report the problems and notices that `hashell status` shows, pending nodes and missing clone instances."""
     board = context.board
     found: dict[str, list[Check]] = {kind: [] for kind in _HEALTHY}
     for problem in problems_of(board):
@@ -90,7 +90,7 @@ def _check_replicas(context: Context) -> Iterator[Check]:
 
 
 def check_safeguards(context: Context) -> list[Check]:
-    """Report cluster options that are meant for emergencies or maintenance."""
+    """Report cluster options that were left at an unsafe value meant only for emergencies or maintenance."""
     query = context.query
     unsafe = [
         (name, str(not safe).lower(), str(safe).lower(), effect)

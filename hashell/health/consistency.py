@@ -87,7 +87,7 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
 
 
 def check_releases(context: Context) -> Iterator[Check]:
-    """Check that the nodes with hashell run the same release, and that it is the installed one."""
+    """Check that all hashell nodes have the same version, and that the running version is the installed one."""
     hosts = list(_select_hosts(context, "member", "voter").values())
     answers = version_skew.query_releases(hosts)
     installed = [each for each in answers if each.installed]

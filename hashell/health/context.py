@@ -68,7 +68,7 @@ class Context:
 
     @cached_property
     def access(self) -> dict[str, Host | str]:
-        """Map each online node to be checked to a `Host` for running commands, or to why it is inaccessible."""
+        """Map each online node in scope of the health checks to a `Host` connection, or to the login error message."""
         names = [n for n in self.list_online("member", "remote", "voter") if self.scope.peers or n == self.local_name]
         return self.connect(names, _HOST_TIMEOUT)
 
@@ -95,5 +95,5 @@ class Context:
 
     @property
     def hosts(self) -> dict[str, Host]:
-        """Return the hosts that can be inspected, by node name."""
+        """Return the hosts on which the health checks can run commands, by node name."""
         return {name: host for name, host in self.access.items() if isinstance(host, Host)}

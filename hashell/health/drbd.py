@@ -9,10 +9,10 @@ _OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
 
 
 def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
-    """Return a command that fails if a handler in the file `config` would ban promotion on `node` itself.
+    """Return a shell test that fails if DRBD's fence-peer handler would ban promotion on its own node.
 
-    The handler bans every node whose name differs from its own `uname -n`. It compares a node attribute instead if it
-    is given the name of one, but only if that is among the node's `attributes`.
+    The handler bans every node whose name differs from its own `uname -n`. It can be configured to compare a node
+    attribute instead, but only if the node has that attribute. `config` is the DRBD configuration file.
     """
     accepted = [f" {option}{name} " for name in attributes if not name.startswith("#") for option in _OPTIONS]
     patterns = " ".join(f"-e {quote(text)}" for text in accepted)

@@ -53,7 +53,7 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
 
 
 def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
-    """Yield the resource and node of each healthy replica whose agent sets no promotion score before a failover."""
+    """Yield (resource, node) for healthy unpromoted instances that get a promotion score only at failover."""
     for view in context.board.resources:
         if view.agent in _LATE_SCORING_AGENTS and view.role == "Unpromoted" and not view.failed:
             yield from ((base_name(view.id), node) for node in view.nodes)

@@ -99,7 +99,10 @@ def _try_survivors(
 
 
 async def query_device(source: Source, device: str, target: str) -> tuple[State, str]:
-    """Query a fence device about an online node from another node, and return the health state and reason."""
+    """Test a fence device by asking it for an online node's power state; return the verdict and the reason.
+
+    `source` selects the node that runs the query.
+    """
     try:
         cluster = await open_cluster(source)
         try:

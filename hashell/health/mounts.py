@@ -1,4 +1,4 @@
-"""Requirements of mounted Filesystem resources. The agent's default monitor only checks that the mount exists."""
+"""Health checks of mounted Filesystem resources, whose default monitor only checks that the mount exists."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ _MIN_FREE = 256 * 1024
 
 
 def list_mount_requirements(resource: str, node: str, parameters: Mapping[str, str]) -> Iterator[Requirement]:
-    """Require that a file system is writable and has space and inodes, unless it is meant to be read-only."""
+    """Yield shell tests that a mounted file system is writable and has free space and inodes.
+
+    File systems that are meant to be read-only are exempt.
+    """
     directory = parameters.get("directory", "")
     if (
         not directory

@@ -1,4 +1,4 @@
-"""Health checks of the membership layer: links, encryption and the lease."""
+"""Health checks of the cluster network: links, encryption and the fencing lease."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _STALE_ADVICE = (
 
 
 def check_network(context: Context) -> Iterator[Check]:
-    """Check the encryption, and this node's links to the other members."""
+    """Check that cluster traffic is encrypted, and that this node's links to the other members are up."""
     if not context.has_real_hosts:
         return
     yield from _check_encryption(context.connection, context.settings)
@@ -93,7 +93,10 @@ def check_lease(context: Context) -> Iterator[Check]:
 
 
 def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
-    """Check quorum, membership and encryption on a voter. Raises IpcError, CorosyncError or TimeoutError."""
+    """Check quorum, membership and encryption on a voter, a node that only provides a quorum vote.
+
+    Raises IpcError, CorosyncError or TimeoutError.
+    """
     votes = connection.run(quorum(source.settings))
     lost = [node.name for node in votes.nodes if node.state != "member"]
     causes = {each.node: each.explain() for each in connection.run(read_membership(source)).absent if each.cause}

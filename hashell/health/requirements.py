@@ -161,7 +161,10 @@ class Requirements:
 
 
 def list_storage_requirements(settings: NodeSettings, node: str, cib_size: int) -> Iterator[Requirement]:
-    """Yield the requirements of the directories in which a cluster node keeps its state. `cib_size` is in bytes."""
+    """Yield shell tests that a node's state directories are writable and have free space and inodes.
+
+    `cib_size` is in bytes.
+    """
     needed = 2 * cib_size + 2**20
     for path, user in ((settings.cib_dir, settings.user), (settings.ring_dir, ""), (settings.agent_dir, "")):
         word, prefix = quote(str(path)), f"{node} cannot store {'the CIB' if path == settings.cib_dir else 'state'}"

@@ -32,16 +32,16 @@ class Check:
 
     @property
     def text(self) -> str:
-        """Return the message followed by the advice."""
+        """Return the health check's message followed by its suggested remedy."""
         return self.message + (self.separator + self.advice if self.advice else "")
 
     @property
     def command(self) -> str:
-        """Return the first shell command that the advice names, or ""."""
+        """Return the first shell command in the health check's suggested remedy, or ""."""
         return next(iter(commands_in(self.advice)), "")
 
     def as_dict(self) -> dict[str, str]:
-        """Return the fields for JSON and XML output."""
+        """Return this health check result as a dictionary for JSON and XML output."""
         names = ("id", "state", "node", "resource", "message", "advice", "command")
         return {name: str(getattr(self, name)) for name in names}
 
@@ -64,15 +64,15 @@ class Report:
 
     @property
     def state(self) -> State:
-        """Return PROBLEM if any check found one, else UNKNOWN if any could not be made, else OK."""
+        """Return the overall health: PROBLEM if any check failed, else UNKNOWN if any could not run, else OK."""
         return next((state for state in (State.PROBLEM, State.UNKNOWN) if self.count(state)), State.OK)
 
     def count(self, state: State) -> int:
-        """Return the number of results in a state."""
+        """Return the number of health check results with the given verdict."""
         return sum(check.state is state for check in self.checks)
 
     def summarize(self) -> str:
-        """Return the closing line of the report."""
+        """Return the health report's summary line, which states how many checks passed."""
         total, unknown = len(self.checks) - self.count(State.NOTE), self.count(State.UNKNOWN)
         return f"{self.count(State.OK)} of {total} checks passed" + (f", {unknown} unknown" if unknown else "")
 

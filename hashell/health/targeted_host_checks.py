@@ -26,9 +26,10 @@ def find_latent_faults(connection: Connection, subject: str) -> list[Check]:
 
 
 def inspect_subject(context: Context, subject: str) -> list[Check]:
-    """Run the host checks on a node, or on the nodes that may run a resource, and return its problems.
+    """Return the host problems, such as missing agents or files, that affect one node or resource.
 
-    A resource with a recorded failure is skipped, because that failure must be reported first. Raises HashellError.
+    For a resource, the nodes that may run it are inspected. A resource with a recorded failure is skipped, because that
+    failure must be reported first. Raises HashellError.
     """
     online, resources = context.list_online("member", "remote", "voter"), members(context.cib, subject)
     if subject in online:

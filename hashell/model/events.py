@@ -84,7 +84,7 @@ class EventId(StrEnum):
     CONFIGURATION_CHANGED = "configuration.changed", "cluster", "version", "The configuration was changed"
 
     def create(self, text: str = "", *, when: float = 0.0, bad: bool = False, **values: object) -> Event:
-        """Return an event of this type, without its empty fields. Raises TypeError for an undeclared field."""
+        """Create a cluster event of this type, omitting empty fields. Raises TypeError for an undeclared field."""
         if unknown := values.keys() - self.field_names:
             raise TypeError(f"event {self} has no field {min(unknown)}")
         fields = {name: str(value) for name, value in values.items() if value not in (None, "")}
@@ -102,17 +102,17 @@ class Event:
     bad: bool = False
 
     def __getitem__(self, name: str) -> str:
-        """Return a field, or "" if the source of the event did not provide it."""
+        """Return the value of one of this event's fields, or "" if it is not set."""
         return self.fields.get(name, "")
 
     @property
     def kind(self) -> str:
-        """The category: cluster, node, resource, failure or fencing."""
+        """The event's category: cluster, node, resource, failure or fencing."""
         return self.id.kind
 
     @property
     def subject(self) -> str:
-        """The resource or node concerned, or ""."""
+        """The name of the resource or node that this event is about, or ""."""
         return self["resource"] or self["node"]
 
     def as_json(self) -> dict[str, object]:

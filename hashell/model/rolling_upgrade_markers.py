@@ -19,7 +19,7 @@ _STANDBY, _MAINTENANCE = "hashell-migration-standby", "hashell-migration-mainten
 
 @dataclass(frozen=True)
 class RollingMarker:
-    """A step of a rolling operation that is in progress or was interrupted."""
+    """A CIB marker for a step of a rolling upgrade or migration that is in progress or was interrupted."""
 
     node: str  # the node in standby; "" if the whole cluster is in maintenance mode
     work: str  # the target stack of a migration, or INSTALL or RUN
@@ -36,12 +36,12 @@ class RollingMarker:
 
 
 def command(work: str) -> str:
-    """Return the command that resumes a rolling operation of this kind."""
+    """Return the shell command that resumes an interrupted rolling upgrade or migration."""
     return "cluster upgrade" if work in (INSTALL, RUN) else f"cluster migrate --to {work}"
 
 
 def build_marker_id(cib: etree._Element, turn: RollingMarker) -> str:
-    """Return the nvpair id that marks a rolling operation's step in the CIB."""
+    """Return the special nvpair id that marks standby or maintenance as set by a rolling upgrade or migration."""
     ids = {node.get("uname"): node.get("id", "") for node in _nodes(cib)}
     beginning = f"{_STANDBY}-{ids[turn.node]}" if turn.node else _MAINTENANCE
     return f"{beginning}-{turn.work}-{ids.get(turn.by, '')}"
@@ -52,7 +52,7 @@ def is_marker_id(ident: str) -> bool:
 
 
 def find_rolling_markers(cib: etree._Element) -> list[RollingMarker]:
-    """Return the unfinished rolling operation steps that are marked in the CIB."""
+    """Return the markers that unfinished rolling upgrades or migrations have left in the CIB."""
     names = {node.get("id", ""): node.get("uname", "") for node in _nodes(cib)}
 
     def marked(owner: etree._Element, name: str, beginning: str) -> Iterator[RollingMarker]:
@@ -76,10 +76,10 @@ def _nodes(cib: etree._Element) -> list[etree._Element]:
 
 
 def in_standby(cib: etree._Element) -> list[str]:
-    """Return the nodes that a rolling operation has put in standby."""
+    """Return the nodes that a rolling upgrade or migration has put in standby."""
     return [turn.node for turn in find_rolling_markers(cib) if turn.node]
 
 
 def in_maintenance(cib: etree._Element) -> bool:
-    """Return whether a rolling operation has put the cluster in maintenance mode."""
+    """Return whether a rolling upgrade or migration has put the cluster in maintenance mode."""
     return any(not turn.node for turn in find_rolling_markers(cib))

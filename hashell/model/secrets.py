@@ -94,10 +94,11 @@ def redact_named_values(
     signs: str = "=:",
     stars: Callable[[patterns.Match], str] | None = None,
 ) -> str:
-    """Redact URL passwords, and the values of `names` in nvpairs, NAME=VALUE and NAME: VALUE. Raises PatternError.
+    """Redact URL passwords and the values of the named parameters in a text. Raises PatternError.
 
-    The number of lines is preserved. names: globs (`passw*`) or regular expressions (`passw.*`). stars: builds the
-    replacement from a match whose groups are the prefix, the value and the suffix.
+    It recognizes nvpairs, NAME=VALUE and NAME: VALUE, and preserves the number of lines. Names are globs (`passw*`) or
+    regular expressions (`passw.*`). The `stars` callback builds the replacement from a match whose groups are the
+    prefix, the value and the suffix.
     """
     stars = stars or _replace_with_placeholder
     text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
@@ -118,7 +119,10 @@ def redact_named_values(
 
 
 def redact_diff(lines: Iterable[str], *texts: str) -> list[str]:
-    """Redact the secrets in the lines of a diff between `texts`. A changed secret still shows as a changed line."""
+    """Redact the secrets in a configuration diff, given the texts that were compared.
+
+    A changed secret still shows as a changed line.
+    """
     told = {
         line: hidden
         for text in texts
@@ -141,7 +145,10 @@ def _replace_each_character(found: patterns.Match) -> str:
 
 
 def _name_regex(pattern: str) -> str:
-    """Convert a glob or regex into a regex that matches within one name. Globs use only name characters, * and ?."""
+    """Convert a glob or regex for secret parameter names into a regex whose wildcards stay within one name.
+
+    A pattern counts as a glob if it has only name characters, `*` and `?`.
+    """
     if re.fullmatch(r"[\w*?-]*", pattern):
         return "".join(r"[\w-]*" if c == "*" else r"[\w-]" if c == "?" else re.escape(c) for c in pattern)
     pieces = re.findall(r"\\.|\[\^?\]?[^\]]*\]|\((?!\?)|.", pattern, re.DOTALL)

@@ -38,10 +38,10 @@ _LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
 
 
 def allows_shortcuts(token: float, consensus: float) -> bool:
-    """Return whether a majority may exclude a node before the consensus timeout has expired.
+    """Return whether the timeouts are short enough for a majority to exclude an unresponsive node early.
 
-    The excluded node cannot take the same shortcut, so it stays quorate for longer than the survivors assume. sbd and
-    Pacemaker do not allow for that, which is why it must remain small.
+    The excluded node still waits for the full consensus timeout, so it stays quorate for longer than the survivors
+    assume. sbd and Pacemaker do not allow for that lag, so it must remain small.
     """
     return token + consensus <= SHORTCUT_LIMIT
 
@@ -58,7 +58,7 @@ def compute_grace(token: float, nodes: int) -> float:
 
 @dataclass(frozen=True)
 class RingTiming:
-    """The effective timeouts of the membership layer."""
+    """The effective Corosync timeouts, such as token and consensus, that determine failure detection time."""
 
     token: float = 0.0
     consensus: float = 0.0
@@ -109,7 +109,7 @@ def compute_least_watchdog_option(ring: RingTiming, watchdog: float) -> float:
 
 
 def compute_least_msgwait(ring: RingTiming, watchdog: float) -> float:
-    """Return the minimum sbd `msgwait` within which a node that loses both disks and network resets itself."""
+    """Return the minimum safe sbd `msgwait`: the time a node needs to reset after losing disks and network."""
     if ring.quorum_device > watchdog:  # sbd then distrusts quorum, and never lets a node survive without its disks
         return SBD_LAG + watchdog
     return ring.head_start + SBD_LAG + watchdog

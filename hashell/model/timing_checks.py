@@ -68,7 +68,7 @@ class SbdDisk:
 
 @dataclass(frozen=True)
 class NodeTiming:
-    """The timeouts that are configured outside the CIB."""
+    """A node's fencing-related timeouts that are configured outside the CIB."""
 
     ring: timing.RingTiming
     two_node: bool = False

@@ -14,7 +14,10 @@ CONTROLLER = "crmd"
 
 
 def format_unresponsive(silent: Mapping[str, int]) -> str | None:
-    """Format daemons and the epoch times since which they are unresponsive as `lrmd=1766581234 …`; None if empty."""
+    """Encode a node's unresponsive daemons as a node attribute value, or return None if there are none.
+
+    Each entry is `DAEMON=TIME`, where TIME is when it stopped responding, in epoch seconds.
+    """
     return " ".join(f"{daemon}={since}" for daemon, since in silent.items()) or None
 
 

@@ -17,7 +17,7 @@ TOOLS = Path(__file__).parents[1] / "agenttools" / "bin"
 
 
 def ocf_types(provider: str = PROVIDER) -> list[str]:
-    """Return the bundled agents of a provider, including fallbacks."""
+    """Return the sorted names of the OCF agents that hashell ships for a provider, including fallback agents."""
     return sorted(_ocf_files(provider))
 
 

@@ -167,7 +167,10 @@ class SystemBus:
 
 
 def _consume_exception(ending: asyncio.Future[Any]) -> None:
-    """Consume the disconnect exception. The failed calls already report it, and nothing awaits this future."""
+    """Retrieve the exception of a closed D-Bus connection, so that asyncio does not log it as unhandled.
+
+    The failed calls already report the error, and nothing awaits this future.
+    """
     if not ending.cancelled():
         ending.exception()
 

@@ -17,7 +17,10 @@ DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], python: str) -> dict[str, str]:
-    """Return the environment common to all agents of this node; `python` runs the bundled Python agents."""
+    """Return the environment variables common to all agents on this node.
+
+    `python` is the interpreter for the bundled Python agents.
+    """
     env = dict(inherited)
     env.update(settings.env)
     env.update(
@@ -48,7 +51,7 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
 
 
 def tools_socket(settings: NodeSettings) -> Path:
-    """Return the socket of the executor's server for agent tools such as crm_attribute."""
+    """Return the path of the socket on which the executor serves agents' calls to tools such as crm_attribute."""
     return settings.run_dir / "agenttools"
 
 
@@ -66,7 +69,7 @@ def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
 
 
 def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> dict[str, str]:
-    """Return the environment of one OCF action: `base` from daemon_environment plus the OCF_* variables.
+    """Return the environment for one OCF agent action: the common variables plus the OCF_* ones.
 
     A parameter is truncated at its first NUL, as in Pacemaker, because the environment cannot hold one.
     """

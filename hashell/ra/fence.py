@@ -45,14 +45,17 @@ def plugin_names() -> list[str]:
 
 
 def candidate_paths(name: str, search_path: str) -> list[Path]:
-    """Return the files that can provide a fence agent or plugin on any host, in order. Bundled agents are left out."""
+    """Return the paths at which a fence agent or STONITH plugin may be installed, in search order.
+
+    The agents bundled with hashell are left out.
+    """
     if name.startswith("fence_"):
         return [directory / name for directory in _directories(search_path)]
     return [root / (name if "/" in name else f"stonith2/{name}.so") for root in (PLUGINS, _PLUGINS_64)]
 
 
 def pacemaker_candidate_paths(name: str) -> list[Path]:
-    """Return the files in which Pacemaker looks for a fence agent or plugin: it has no search path."""
+    """Return the fixed paths at which Pacemaker, which ignores PATH, looks for a fence agent or plugin."""
     plugins = [] if name.startswith("fence_") else candidate_paths(name, "")
     return [*plugins, Path(_SYSTEM_FOLDERS[0], name)]
 
@@ -63,7 +66,10 @@ def _directories(search_path: str) -> list[Path]:
 
 
 class FenceAgents:
-    """This node's fence agents: `fence_*` in PATH and sbin, plus the bundled ones. `record` tracks running agents."""
+    """Finds and runs this node's fence agents: `fence_*` in PATH and sbin, plus the bundled ones.
+
+    The `record` argument tracks the running agent processes.
+    """
 
     def __init__(
         self,
@@ -171,7 +177,7 @@ class FenceAgents:
 
 
 def _line(value: str) -> str:
-    """Flatten a value to one line, so that it cannot inject further options."""
+    """Flatten a fence agent option's value to one line, so that it cannot inject further options on stdin."""
     return value.replace("\n", " ").replace("\0", "")
 
 

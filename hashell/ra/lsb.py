@@ -56,7 +56,10 @@ _HEADER_LIMIT = 64 * 1024
 
 
 class LsbClass:
-    """Init scripts of this machine. `env` is the result of environment.daemon_environment."""
+    """The `lsb` agent class, which runs this host's init scripts as resources.
+
+    `env` is the scripts' environment, from `environment.daemon_environment`.
+    """
 
     name = "lsb"
 

@@ -29,7 +29,7 @@ class AgentRecord:
         self._folder = folder
 
     def began(self, pid: int) -> None:
-        """Record an agent that was started as a process group leader."""
+        """Record a newly started agent process, so that a restarted daemon can kill its process group."""
         try:
             self._folder.mkdir(parents=True, exist_ok=True)
             (self._folder / str(pid)).write_text(_start_time(pid))

@@ -56,7 +56,7 @@ class LimitedText:
         return self._dropped
 
     def text(self) -> str:
-        """Return the text with a truncation marker if needed. Undecodable bytes become U+FFFD."""
+        """Return the captured output, with a marker where it was truncated. Undecodable bytes become U+FFFD."""
         note = f"\n[output truncated: {self._dropped} bytes left out]\n".encode() if self._dropped else b""
         return (bytes(self._head) + note + bytes(self._tail)).decode("utf-8", "replace").replace("\0", "\ufffd")
 

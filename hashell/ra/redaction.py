@@ -27,10 +27,10 @@ def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -
 
 
 def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> str:
-    """Return the redacted excerpt of a failed operation's output for the CIB; "" for any other result.
+    """Return a redacted excerpt of a failed operation's output to store in the CIB; "" for other results.
 
-    `private` names the parameters that the agent's metadata marks so. Only an executor can redact stored secrets, and a
-    `remote` one may be Pacemaker's, which does not.
+    `private` names the parameters that the agent's metadata marks as private. On a remote node, a resource with stored
+    secrets gets no excerpt: only the executor can redact those, and it may be Pacemaker's, which does not.
     """
     if not (op.result.output and op.outcome == "failed") or (remote and PLACEHOLDER in op.parameters.values()):
         return ""
@@ -39,5 +39,5 @@ def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> 
 
 
 def redact_assignments(line: str) -> str:
-    """Hide unknown secrets that are recognizable by their form: `password=VALUE`, and passwords in URLs."""
+    """Redact anything in a line of output that looks like a secret: `password=VALUE`, or a password in a URL."""
     return redact_named_values(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line

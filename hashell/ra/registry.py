@@ -34,7 +34,10 @@ if TYPE_CHECKING:
 
 
 def agent_working_directory(settings: NodeSettings) -> Path:
-    """Return the agents' working directory: the cores directory if it exists, or / (docs/reference/daemons.md 6.2)."""
+    """Return the working directory for agents: the core dump directory if it exists, else `/`.
+
+    See docs/reference/daemons.md 6.2.
+    """
     cores = settings.state_dir / "cores"
     return cores if cores.is_dir() else Path("/")
 

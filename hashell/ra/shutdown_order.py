@@ -24,7 +24,7 @@ log = logging.getLogger(__name__)
 
 
 def extend_ordering(drop_ins: Iterable[Path]) -> bool:
-    """Extend systemd drop-ins that order a unit against Pacemaker to cover all cluster units.
+    """Add all cluster units to the `Before=` lines of systemd drop-ins that were written for Pacemaker.
 
     Returns whether systemd needs a reload.
     """

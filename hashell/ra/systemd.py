@@ -106,7 +106,7 @@ class SystemdClass:
         return _metadata(agent.type, description(text, unit_name(agent.type)))
 
     async def close(self) -> None:
-        """Disconnect from the bus."""
+        """Close the D-Bus connection to systemd."""
         if self._jobs is not None:
             await self._jobs.close()
 

@@ -68,7 +68,7 @@ class UnitJobs:
         self._survivors: dict[str, str] = {}  #: by unit, the processes for which its stop is waiting
 
     async def close(self) -> None:
-        """Disconnect from the bus."""
+        """Close the D-Bus connection to systemd."""
         await self._bus.close()
 
     async def run(self, unit: str, job: AgentJob) -> OperationResult:
@@ -130,7 +130,10 @@ class UnitJobs:
         return ""
 
     async def _inspect_required_paths(self, path: str, unit: str) -> list[str]:
-        """Return an error line for each unusable path that the unit needs. systemd omits the path or the error."""
+        """Return an error line for each missing or inaccessible file that a systemd unit needs.
+
+        systemd's own messages omit either the path or the cause.
+        """
         needed: dict[str, bool] = {}
         with contextlib.suppress(BusError):
             for name, triggers, negated, value, _ in await self._property(path, "Conditions"):
@@ -289,7 +292,10 @@ class UnitJobs:
         return state
 
     async def _find_unmet_conditions(self, path: str, kind: str = "Condition") -> list[str]:
-        """Return the unmet settings of a `kind`, Condition or Assert: all of them, if a reload erased their results."""
+        """Return the `Condition…=` or `Assert…=` settings that kept a systemd unit from starting.
+
+        If a systemd reload has erased their individual results, all settings of that kind are returned.
+        """
         with contextlib.suppress(BusError):
             if not await self._property(path, f"{kind}Result"):
                 results = {

@@ -19,7 +19,7 @@ _ERROR_PRIORITIES = ("0", "1", "2", "3")
 
 @dataclass(frozen=True)
 class UnitJournal:
-    """A unit's messages, and the first of its commands that failed."""
+    """A systemd unit's journal messages, and the setting name and exit status of its first failed command."""
 
     output: str = ""
     setting: str = ""  #: such as ExecStartPre
@@ -45,7 +45,10 @@ async def _run(argv: list[str], timeout: float) -> str:
 
 
 def _parse_entry(line: str) -> dict[str, str]:
-    """Decode one entry; a truncated one has no fields. journalctl prints unprintable values as arrays of bytes."""
+    """Parse one line of journalctl's JSON output into its fields; a truncated line yields none.
+
+    Unprintable values arrive as arrays of bytes, and are decoded.
+    """
     try:
         return {
             name: value if isinstance(value, str) else bytes(value or ()).decode(errors="replace")

@@ -30,7 +30,7 @@ log = logging.getLogger(__name__)
 
 
 def create_app(services: Services) -> web.Application:
-    """Return the application of the main port."""
+    """Create the aiohttp application for the server's main port, with the API and the web console."""
     app = _assemble(services, ROUTES)
     document = build_document()
 
@@ -43,7 +43,7 @@ def create_app(services: Services) -> web.Application:
 
 
 def create_checks_app(services: Services) -> web.Application:
-    """Return the application of the health port, which serves only the checks for load balancers."""
+    """Create the aiohttp application for the health port, which serves only the checks for load balancers."""
     return _assemble(services, CHECKS)
 
 

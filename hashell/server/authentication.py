@@ -55,7 +55,7 @@ def _sign(token: Token, text: str) -> str:
 
 
 class Authenticator:
-    """Identifies callers by the tokens in `store`. Methods raise HttpError to refuse one."""
+    """Authenticates HTTP clients by bearer token or session cookie. Methods raise HttpError to refuse one."""
 
     def __init__(self, store: TokenStore, clock: Callable[[], float] = time.time) -> None:
         self._store, self._clock = store, clock
@@ -64,7 +64,7 @@ class Authenticator:
         self._store_error = ""
 
     def check_token(self, secret: str, address: str) -> Caller:
-        """Return the owner of a token that was presented from `address`."""
+        """Authenticate a client by its bearer token, limiting failed attempts per IP address. Raises HttpError."""
         now, window = self._clock(), limits.LOGIN_WINDOW_SECONDS
         failures = [when for when in self._failures.get(address, ()) if 0 <= now - when < window]
         if len(failures) >= limits.LOGIN_FAILURES:
@@ -82,7 +82,7 @@ class Authenticator:
         raise require_login("the token is unknown, expired or revoked")
 
     def open_session(self, secret: str, address: str) -> tuple[Caller, str]:
-        """Exchange a token for a session and its cookie."""
+        """Log a browser in with an API token, and return the new session and its cookie."""
         token = self.check_token(secret, address).token
         caller = Caller(token, secrets.token_hex(16), int(self._clock()) + limits.SESSION_SECONDS)
         payload = f"{derive_session_secret(secret)}.{caller.nonce}.{caller.expires}"
@@ -100,7 +100,7 @@ class Authenticator:
         raise require_login("the session has ended")
 
     def close_session(self, caller: Caller) -> None:
-        """Refuse a session from now on."""
+        """Log a browser session out, so that this server rejects its cookie from now on."""
         if caller.nonce:
             logouts = [*self._logouts.get(caller.token, ()), (caller.expires, caller.nonce)]
             self._logouts[caller.token] = sorted(logouts)[-_TRACKED_LOGOUTS:]

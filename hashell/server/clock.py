@@ -1,4 +1,4 @@
-"""The clock by which observations of the cluster expire."""
+"""The monotonic clock with which the HTTP server decides whether its cached cluster state is stale."""
 
 import time
 

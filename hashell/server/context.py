@@ -1,4 +1,4 @@
-"""What request handlers work with: the server's shared state, the caller, and the cluster as the caller sees it."""
+"""Request handler context: shared server state, client authentication and access to the cluster API."""
 
 from __future__ import annotations
 
@@ -80,7 +80,10 @@ def authenticate(request: web.Request) -> Caller:
 
 
 async def current_view(request: web.Request) -> View:
-    """Return the caller's view of the cluster. Raises HttpError if it is stale or ACLs deny it."""
+    """Return the cluster status that the HTTP client may see.
+
+    Raises HttpError if the status is stale or ACLs deny access.
+    """
     return await request.app[SERVICES].watcher.view(authenticate(request).token.user)
 
 

@@ -73,7 +73,7 @@ def _is_server_error(record: logging.LogRecord) -> bool:
 
 
 class _Connection(asyncio.Protocol):
-    """Passes a connection on to aiohttp, or answers 503 if the port is full."""
+    """A client connection that is handed to aiohttp, or refused with HTTP 503 at the connection limit."""
 
     deadline: asyncio.TimerHandle
 

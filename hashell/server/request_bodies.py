@@ -29,7 +29,10 @@ class Login:
 
 @dataclass(frozen=True)
 class PlanRequest:
-    """The desired configuration, in the crm language. `prune` deletes the objects that it does not name."""
+    """The body of a request to preview applying a configuration in the crm language.
+
+    `prune` deletes the objects that the configuration omits.
+    """
 
     text: str
     prune: bool = False
@@ -48,7 +51,7 @@ class ApplyRequest(PlanRequest):
 
 @dataclass(frozen=True)
 class EditPlanRequest:
-    """The complete edited configuration, and the revision that it is based on."""
+    """The body of a request to preview an edit: the complete new configuration and its base revision."""
 
     text: str
     revision: str
@@ -102,7 +105,7 @@ def check_text(name: str, value: object) -> str:
 
 
 async def read_body(request: web.Request, kind: type[T]) -> T:
-    """Read a request's body as the dataclass `kind`. Raises HttpError."""
+    """Parse and validate a request's JSON body into the given dataclass. Raises HttpError."""
     # Browsers do not send this type across sites without CORS, which also protects the login.
     if request.content_type != "application/json":
         raise HttpError(415, "unsupported-media-type", "the body must be JSON", "send Content-Type: application/json")

@@ -1,4 +1,4 @@
-"""JSON responses, and the single format of errors."""
+"""JSON responses of the HTTP API, including its common error format."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ _STATUS_BY_REASON = {
 
 @dataclasses.dataclass(frozen=True)
 class Error:
-    """A failed request. `error` is a stable identifier, and `plan` the current plan of a refused change."""
+    """The JSON body of an error response.
+
+    `error` is a stable identifier. If a change was refused, `plan` shows what it would do now.
+    """
 
     error: str
     message: str

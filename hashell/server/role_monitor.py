@@ -64,7 +64,7 @@ class _Observer:
         self._fastest_peer = ""
 
     async def run(self) -> None:
-        """Observe until a daemon fails, and raise its error."""
+        """Poll the local daemons for this node's resource roles until a daemon fails, then raise its error."""
         async with contextlib.AsyncExitStack() as stack:
             async with asyncio.timeout(_HUNG_SECONDS):
                 await stack.enter_async_context(connected(self._cib))
@@ -83,7 +83,11 @@ class _Observer:
                         await self._changed.wait()
 
     async def _observe(self) -> Observation | None:
-        """Return the node's state, or None if no peer confirmed that it is current. The order of steps matters."""
+        """Read this node's resource roles, quorum and fencing lease state for load balancer checks.
+
+        Return None if the state looks healthy but none of the node's peers confirmed that it is current. The order of
+        the queries matters.
+        """
         started = read_clock()
         is_confirmed = await self._reach_any_peer()
         # A hung controller would record neither failures nor lost nodes.

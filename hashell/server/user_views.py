@@ -33,7 +33,7 @@ from hashell.status.live.snapshot_reader import Reader
 
 @dataclass(frozen=True)
 class ClusterState:
-    """The complete CIB and the daemons' state at `when`, in epoch seconds."""
+    """A snapshot of the complete CIB and the cluster daemons' state, timestamped in epoch seconds."""
 
     cib: etree._Element
     daemons: DaemonState
@@ -43,7 +43,7 @@ class ClusterState:
 
 @dataclass(frozen=True)
 class Restriction:
-    """An ACL user who may not read the whole CIB."""
+    """The name, groups and ACL permissions of a user who may read only part of the CIB."""
 
     user: str
     groups: tuple[str, ...]
@@ -57,7 +57,10 @@ def refuse_without_acls(user: str) -> HttpError:
 
 
 def find_restriction(cib: etree._Element, user: str) -> Restriction | None:
-    """Return what limits a user's reading, or None if nothing does. Raises HttpError if ACLs are disabled."""
+    """Return the ACL restrictions on a user's read access to the CIB, or None for full access.
+
+    Raises HttpError if ACLs are disabled.
+    """
     if not acl.applies_to(cib, user):
         raise refuse_without_acls(user)
     groups = unix_groups(user)
@@ -111,7 +114,7 @@ class View:
 
     @cached_property
     def snapshot(self) -> Snapshot:
-        """The snapshot with the secrets in its CIB redacted, and without the list of node attributes."""
+        """The cluster status snapshot, with the secrets in its CIB redacted and no node attribute list."""
         cib = copy.deepcopy(self.unredacted.cib)
         assert cib is not None
         for pair in cib.iterfind(".//nvpair[@value]"):
@@ -120,7 +123,10 @@ class View:
 
 
 class ViewBuilder:
-    """Turns successive cluster states into views. `latest` exists after the first `update`."""
+    """Maintains the ACL-filtered status and events for one user as the cluster state changes.
+
+    The result is in `latest`, which exists after the first `update`.
+    """
 
     latest: View
 
@@ -132,7 +138,10 @@ class ViewBuilder:
         self._lock = threading.Lock()  # the thread of a cancelled update may still be running
 
     def update(self, state: ClusterState) -> None:
-        """Build the view of `state`. Raises HttpError if the user may read nothing."""
+        """Rebuild the user's ACL-filtered status and events from a new cluster state.
+
+        Raises HttpError if the user may read nothing.
+        """
         with self._lock:
             snapshot = self._read(state)
             known = set(self._observed)

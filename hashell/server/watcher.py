@@ -42,12 +42,15 @@ class Watcher:
         self.is_healthy = False
 
     def find_staleness(self) -> str:
-        """Return why the status may be out of date, or "" if it is current."""
+        """Return why the server's cached cluster status may be out of date, or "" if it is current."""
         is_silent = read_clock() - self._answered > STALE_SECONDS
         return self._error or ("the cluster daemons on this node do not answer" if is_silent else "")
 
     async def view(self, user: str) -> View:
-        """Return the cluster as an ACL user sees it, or all of it for "". Raises HttpError."""
+        """Return the cluster status and events, filtered by a user's ACLs. Raises HttpError.
+
+        An empty user name gives the unfiltered status.
+        """
         if (cause := self.find_staleness()) or self._state is None:
             raise HttpError(503, "unavailable", f"the cluster's state is unknown: {cause}", "try another node")
         if not user:

@@ -20,7 +20,7 @@ def read_script(path: str) -> Iterator[LogicalLine]:
 
 
 def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
-    """Run the lines, commit pending changes, and return the exit code of the first failure."""
+    """Run a script's commands, commit pending changes, and return the exit code of the first failure."""
     failed = ExitCode.OK
     unrecognized = 0
     for line in apply_definitions(session, lines):

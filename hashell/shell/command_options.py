@@ -28,7 +28,7 @@ class Option(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The name that handlers use: the first long spelling, else the short one."""
+        """The option's canonical name: its first long form, or its short form if it has no long one."""
         return next((name for name in self.names if name.startswith("--")), self.names[0])
 
     def usage(self) -> str:
@@ -43,7 +43,7 @@ FORM = Option("--output-as", "the output format: text, json or xml", "F", words=
 
 
 class OptionError(ValueError):
-    """The words do not fit the declared options."""
+    """A command line has an invalid option or option value."""
 
 
 class Arguments(list[str]):
@@ -57,7 +57,7 @@ class Arguments(list[str]):
         return bool(self.values(name))
 
     def get(self, name: str, default: str = "") -> str:
-        """Return the last value of an option."""
+        """Return a command-line option's value, or the last value if the option was given repeatedly."""
         return dict(self.options).get(name, default)
 
     def values(self, name: str) -> list[str]:
@@ -129,7 +129,10 @@ def is_option(word: str) -> bool:
 
 
 def awaits_value(options: Sequence[Option], word: str) -> Option | None:
-    """Return the option whose value must follow `word`, which may be abbreviated (`--na`) or combined (`-yn`)."""
+    """Return the option that a command-line word names if it takes the next word as its value, else None.
+
+    The word may be an abbreviation (`--na`) or combined short options (`-yn`).
+    """
     by_name = {name: option for option in options for name in option.names}
     found = by_name.get(word)
     if found is None and word.startswith("--"):

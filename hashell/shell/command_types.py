@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Argument:
-    """One argument. `completer` names a source of values in `completion_values`; `words` are fixed choices."""
+    """The declaration of a shell command's positional argument.
+
+    `completer` names a source of tab completions in `completion_values`; `words` are fixed choices.
+    """
 
     name: str
     completer: str = ""
@@ -117,7 +120,7 @@ class Command:
         return ExitCode.ERROR if fits else ExitCode.USAGE
 
     def full_help(self) -> str:
-        """Return the help, followed by a table of the options that it does not mention."""
+        """Return a command's help text, followed by a table of any options that the text does not mention."""
         text = self.help or self.usage()
         mentioned = set(re.findall(r"[\w-]+", text))
         others = [option for option in self.options if not option.hidden and mentioned.isdisjoint(option.names)]

@@ -23,7 +23,7 @@ def show_plan(session: Session) -> None:
 
 
 def show_disruption(session: Session, cib: _Element) -> None:
-    """Print the plan for a CIB if it interrupts a resource or fences a node."""
+    """Print the actions that a proposed CIB would cause, if they interrupt a resource or fence a node."""
     plan = _compute_plan(session, cib)
     if plan is not None and (plan.disturbed or plan.fencing):
         session.out("\n".join(plan.lines()))
@@ -42,7 +42,7 @@ def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
 
 
 def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
-    """Print a plan, its warnings, and how the commit would change failover."""
+    """Print the actions that a commit would cause, any warnings, and how it would change failover behaviour."""
     for line in plan.lines():
         session.out(line)
     workspace = session.workspace

@@ -109,7 +109,7 @@ def _complete_arguments(source: Source, command: Command, words: list[str], curr
 
 
 def _parse_partial(options: Sequence[Option], words: list[str], *, strict: bool = True) -> Arguments:
-    """Parse an unfinished line, ignoring its options if they are invalid."""
+    """Parse a partly typed command's arguments for tab completion, ignoring its options if any is invalid."""
     try:
         return parse_arguments(options, words, strict=strict)
     except OptionError:
@@ -122,7 +122,7 @@ def _list_options(command: Command) -> list[Option]:
 
 
 def _read_parser(module: str) -> list[Option]:
-    """Return the options of the argparse parser that `build_parser` in `module` creates."""
+    """Return a subcommand's options for tab completion, taken from its module's argparse parser."""
     import argparse
 
     return [

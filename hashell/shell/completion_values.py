@@ -34,10 +34,10 @@ class SessionValues:
 
     @property
     def _cib(self) -> Cib:
-        """The CIB to take names from, read as cheaply as possible.
+        """The CIB that supplies object names for tab completion.
 
-        The login shell starts a new process for each completion, so this creates no working copy and prefers the local
-        CIB file to asking a daemon.
+        The login shell starts a new process for each completion. For speed, this creates no working copy and prefers
+        the local CIB file to asking a daemon.
         """
         copy, connection = self._session.working_copy, self._session.connection
         if copy is not None:
@@ -50,7 +50,7 @@ class SessionValues:
         return self._session.workspace.agents
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Return the candidates of the named completer, or [] if the cluster cannot be read."""
+        """Return the tab completions of one kind, such as agents or files, or [] if the cluster cannot be read."""
         if name == "files":
             return _files(word)
         try:

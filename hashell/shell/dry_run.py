@@ -29,7 +29,10 @@ _STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  # index of argv among th
 
 
 def enter_sandbox(words: list[str]) -> int:
-    """Confine this process to the directory of CIB_file. Return an error code unless the command is a pure CIB edit."""
+    """Sandbox this process for a dry run, so that it can write only in the directory of $CIB_file.
+
+    Return 0, or a usage exit code if the command may do more than edit the CIB.
+    """
     if not classify_command(words).edits:
         print("cannot preview this command: it may do more than change the configuration", file=sys.stderr)
         return int(ExitCode.USAGE)

@@ -273,9 +273,9 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
 
 
 def find_child(session: Session, text: str) -> Command | Level | None:
-    """Return the command or level that a name, alias or unique abbreviation refers to, or None.
+    """Look up a command or sublevel by name, alias or unique abbreviation; return None if none matches.
 
-    A word that skips letters but has more than half of the name is treated as a typo and matches nothing.
+    An abbreviation that skips letters may be at most half as long as the name. A longer one is treated as a typo.
     """
     level = session.level
     found: Command | Level | None = level.command(text) or level.level(text)
@@ -295,7 +295,10 @@ def find_child(session: Session, text: str) -> Command | Level | None:
 
 
 def _prefer_crmsh_names(level: Level, names: list[str]) -> list[str]:
-    """Narrow several matches to those that crmsh also has, so that familiar abbreviations keep their meaning."""
+    """Narrow the commands that match an ambiguous abbreviation to those that crmsh also has, if any.
+
+    Familiar abbreviations thus keep their meaning.
+    """
     commands = {name: level.command(name) for name in names}
     old = [name for name, command in commands.items() if command is None or not command.crmsh.startswith("new")]
     return old if len(names) > 1 and old else names
@@ -340,7 +343,10 @@ def _unquote(argument: str) -> str:
 
 
 def _takes_raw_arguments(command: Command) -> bool:
-    """Return whether the arguments are secrets, file names or another program's, which may contain any byte."""
+    """Return whether a command's arguments may contain arbitrary bytes.
+
+    That applies to secrets, file names and arguments passed to another program.
+    """
     names = " ".join(argument.name for argument in command.args)
     return (
         command.handler.startswith("programs:") or "secret:" in command.handler or "FILE" in names or "COMMAND" in names
@@ -377,7 +383,10 @@ def return_to(session: Session, stack: list[Level]) -> None:
 
 
 def leave(session: Session, depth: int) -> bool:
-    """Go up until `depth` levels remain, running their leave handlers. Return False if a handler refuses."""
+    """Exit nested shell levels, such as `configure`, down to the given depth, running their exit handlers.
+
+    Return False if a handler cancels the exit.
+    """
     while len(session.stack) > depth:
         level = session.stack[-1]
         if level.leave:
@@ -405,7 +414,10 @@ def change_level(session: Session, path: str) -> None:
 
 
 def check_skill(session: Session, level: Level) -> None:
-    """Raise HashellError if the user's skill-level option excludes a level. This is not access control; ACLs are."""
+    """Raise HashellError if the user's `skill-level` preference is too low for a group of commands.
+
+    This is not access control; ACLs are.
+    """
     order = ("operator", "administrator", "expert")
     own = session.preferences.get("core.skill_level")
     if order.index(own) < order.index(level.skill):

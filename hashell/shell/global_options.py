@@ -73,7 +73,10 @@ def option_names() -> list[str]:
 
 
 def parse_options(arguments: list[str]) -> tuple[Options, str, list[str]] | int:
-    """Return the options, the script file and the command's words, or an exit code if nothing is left to do."""
+    """Parse the `hashell` command line into (global options, script file, remaining arguments).
+
+    Return an exit code instead after --help, --version or a usage error.
+    """
     if arguments[:1] == ["--version"]:
         print(version_text())
         return 0

@@ -50,9 +50,9 @@ def adapt_hint_to_batch(hint: str) -> str:
 
 
 def find_at_other_levels(root: Level, path: str, word: str) -> tuple[str, ...]:
-    """Return the full paths of commands named `word` at other levels, or just `word` if it names a main level.
+    """Find a command name at other shell levels, and return the full commands to suggest to the user.
 
-    Top-level commands come first, then those of `configure`.
+    Top-level commands come first, then those of `configure`. The name of a main level is returned by itself.
     """
     if path and root.level(word) is not None:
         return (word,)

@@ -268,7 +268,7 @@ class Prompt:
         return space.config if space is not None else None
 
     def _redraw(self, asked: bool) -> None:
-        """Redraw the prompt and any open menu. The cache's thread calls this when it has new data."""
+        """Redraw the prompt and any open completion menu when the background thread has new cluster data."""
         app = self._prompt.app
         if app.loop is None or not app.is_running:
             return

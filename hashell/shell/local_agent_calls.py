@@ -11,7 +11,10 @@ from hashell.status.times import host_now
 
 
 def build_local_job(primitive: etree._Element, action: str, timeout: float) -> AgentJob:
-    """Return the job for an action, with the primitive's rules evaluated for this host and the current time."""
+    """Build a resource agent call for running an action directly on this host.
+
+    Rules in the resource's parameters are evaluated for this host and the current time.
+    """
     query, name = CibQuery(primitive, host_now()), local_hostname()
     attributes = {"#uname": name}
     for node in query.root.iterfind("configuration/nodes/node"):

@@ -62,7 +62,10 @@ def format_table(rows: Iterable[tuple[str, str]], least: int = 18, margin: str =
 
 @dataclass
 class Output:
-    """Prints results and diagnostics. style: plain, color (on terminals) or color-always; form: text or json."""
+    """Prints the shell's command results, warnings and errors.
+
+    `style` is plain, color (on terminals only) or color-always. `form` is the output format, such as text or json.
+    """
 
     style: str = "color"
     form: str = "text"
@@ -89,7 +92,7 @@ class Output:
         self._write(self.stdout, wrap_to_terminal(text, self.stdout))
 
     def capture(self, work: Callable[[], T]) -> tuple[T, list[str]]:
-        """Run `work` with standard output captured, and return its result and the captured lines."""
+        """Call a function with standard output captured, and return its result and the captured lines."""
         kept, self.stdout = self.stdout, io.StringIO()
         was_collecting, self.collecting = self.collecting, True
         try:

@@ -20,7 +20,10 @@ def pager_command(preferred: str = "") -> list[str]:
 
 
 def page(text: str, preferred: str, stream: TextIO) -> bool:
-    """Show the text in the pager; False if it fits, or there is no terminal or pager."""
+    """Show text in the user's pager, and return whether the pager was used.
+
+    It is not if the text fits on the screen, or if there is no terminal or pager.
+    """
     if not stream.isatty():
         return False
     text = show_controls(text, keep_colours=True)

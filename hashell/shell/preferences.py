@@ -16,7 +16,10 @@ from hashell.model.values.scalars import boolean
 
 @dataclass(frozen=True)
 class Preference:
-    """One option. `choices` are the values it takes; 'yes' and 'no' stand for any boolean."""
+    """The definition of a user preference: its name, default, description and allowed values.
+
+    If the allowed values are 'yes' and 'no', any boolean spelling is accepted.
+    """
 
     name: str
     default: str

@@ -16,7 +16,7 @@ PROGRAMS = {
 
 
 def run_program(name: str, arguments: list[str]) -> int:
-    """Run one of PROGRAMS and return its exit code."""
+    """Run a subcommand that has its own `main` function and option parser, and return its exit code."""
     try:
         module = importlib.import_module(PROGRAMS[name])
         program = module.main

@@ -36,7 +36,7 @@ class ReportOptions:
 
     @property
     def ending(self) -> str:
-        """The archive suffix of the destination, or "" if the user gave none."""
+        """The archive file extension of the report's output path, or "" if it has none."""
         return next((ending for ending in COMPRESSION_BY_SUFFIX if self.dest.endswith(ending)), "")
 
     @property

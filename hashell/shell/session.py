@@ -92,7 +92,7 @@ class Session(Context):
             self._workspace.choose(self._choices())
 
     def _choices(self) -> WorkspaceOptions:
-        """Return the preferences that affect the configure level."""
+        """Build the options for editing the configuration from the user's preferences and command-line flags."""
         from hashell.authoring.workspace import WorkspaceOptions
 
         return WorkspaceOptions(
@@ -214,7 +214,7 @@ class Session(Context):
 
     @property
     def command(self) -> str:
-        """A short form of the current command, without values; "" before the first command."""
+        """A summary of the running shell command that omits parameter values, or "" before the first command."""
         return self.connection.purpose
 
     def _confirm_without_quorum(self) -> None:
@@ -223,7 +223,7 @@ class Session(Context):
             self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
     def _warn_if_asked(self, warning: Diagnostic) -> None:
-        """Print a warning, unless it comes from a background read by the prompt."""
+        """Print a warning if a user's command caused it, but not for the prompt's background cluster queries."""
         if self.command:
             self.tell(warning)
 
@@ -266,7 +266,7 @@ class Session(Context):
 
     @property
     def working_copy(self) -> Workspace | None:
-        """The working copy if one has been read already."""
+        """The session's editable copy of the configuration, or None if it has not been loaded yet."""
         return self._workspace
 
     @property

@@ -200,7 +200,10 @@ def _load_crm_file(path: Path) -> _Element:
 
 
 def _live_cib(source: Source | None) -> _Element:
-    """Return the CIB of `source`, by default of the file, shadow CIB or cluster that the environment selects."""
+    """Fetch the CIB to simulate from the given source.
+
+    The default is the file, shadow CIB or cluster that the environment selects.
+    """
     import asyncio
 
     from hashell.client.cluster_source import find_source

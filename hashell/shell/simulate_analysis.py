@@ -53,8 +53,9 @@ def wants_analysis(options: argparse.Namespace) -> bool:
 
 
 def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    """Print the results of --why and --survive for a CIB with its events injected. Raises HashellError on unknown
-    names.
+    """Print placement explanations (--why) and failure tolerance (--survive) for a simulated cluster.
+
+    The CIB must already include the simulated events. Raises HashellError on unknown names.
     """
     for question in options.why:
         from hashell.status.why import explain
@@ -75,7 +76,10 @@ def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -
 
 
 def _read_membership(options: argparse.Namespace) -> RingView | None:
-    """Return the live membership, or None if the input is a file or the options add nodes or override quorum."""
+    """Return the live cluster's membership for a failure simulation, or None if it does not apply.
+
+    It does not if the CIB comes from a file, or if the simulation adds nodes or overrides quorum.
+    """
     import asyncio
 
     from hashell.client.cluster_source import LiveSource, find_source

@@ -15,7 +15,10 @@ _GOOD, _BAD, _NOTE, _PLAIN = (f"class:bottom-toolbar{kind}" for kind in (".good"
 def render_toolbar(
     seen: Snapshot, pending: int, fault: str, columns: int, *, searching: bool = False, top: bool = True
 ) -> StyleAndTextTuples:
-    """Return the toolbar, dropping the least important parts to fit `columns`. top: the user is at the top level."""
+    """Render the prompt's status toolbar, dropping the least important parts to fit the terminal width.
+
+    `top` means that the user is at the shell's top level.
+    """
     if searching:
         return [(_NOTE, _truncate(" history: type to search, Enter selects, Esc cancels", columns))]
     if fault:

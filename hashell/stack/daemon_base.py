@@ -131,11 +131,14 @@ class Daemon(Generic[Core]):
     # -- subclass interface ----------------------------------------------------------------------------------
 
     def make_core(self) -> Core:
-        """Create the core. Called on the first input, when a daemon with peers already knows its node name."""
+        """Create the daemon's I/O-free state machine.
+
+        This is called on the first event, when a daemon with peers already knows its node name.
+        """
         raise NotImplementedError
 
     async def start(self) -> None:
-        """Connect and begin to serve. Raises HashellError."""
+        """Open the daemon's connections and start serving clients. Raises HashellError."""
         await self.listen()
 
     def shutdown(self) -> None:
@@ -143,7 +146,10 @@ class Daemon(Generic[Core]):
         self.end(ExitCode.OK)
 
     def own(self, part: Owned) -> Owned:
-        """Register `part` to be closed at exit, in reverse order of registration, and return it."""
+        """Register a component to be closed when the daemon exits, and return it.
+
+        Components are closed in reverse order of registration.
+        """
         self._parts.push_async_callback(part.close)
         return part
 
@@ -249,7 +255,7 @@ class Daemon(Generic[Core]):
         return self._made
 
     def perform(self, effects: Iterable[Effect]) -> None:
-        """Execute effects in order."""
+        """Execute, in order, the I/O requests (effects) that the daemon's state machine returned."""
         if self._closing:
             return
         for effect in effects:
@@ -262,12 +268,12 @@ class Daemon(Generic[Core]):
     # -- peers -----------------------------------------------------------------------------------------------
 
     def message(self, sender: Peer, element: etree._Element) -> None:
-        """Pass a group message, which may be this daemon's own, to the core."""
+        """Pass a cluster message from a peer daemon, or from this daemon itself, to the daemon's state machine."""
         core: Any = self.core
         self.perform(core.peer_message(sender.name, element, self.now()))
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
-        """Handle a change in the group's members, or a newly learned member name."""
+        """Handle peer daemons joining or leaving the process group, or a peer's node name becoming known."""
 
     def link_lost(self) -> None:
         """Exit because the membership daemon has gone or this daemon was dropped from its group."""
@@ -281,12 +287,12 @@ class Daemon(Generic[Core]):
         """Handle a new client connection."""
 
     def closed(self, client: Client) -> None:
-        """Notify the core that a client has disconnected."""
+        """Notify the daemon's state machine that a client has disconnected."""
         core: Any = self.core
         self.perform(core.client_closed(client.id, self.now()))
 
     def request(self, client: Client, request: Request) -> Awaitable[None] | None:
-        """Pass an authorized request to the core, unless its client has already disconnected."""
+        """Pass an authorized client request to the daemon's state machine, unless the client has disconnected."""
         core: Any = self.core
         if client.id in self.clients:
             self.perform(core.client_request(client.id, request.id, request.element, self.now()))
@@ -318,7 +324,10 @@ class Daemon(Generic[Core]):
             self._waiting[client.id][request.id] = request
 
     def _answered(self, client_id: str, request_id: int) -> tuple[Client | None, Request | None]:
-        """Remove a request from the pending ones, and return (client, request), with None for any that is gone."""
+        """Remove a client request from the list of unanswered ones, and return the client and the request.
+
+        Either is None if it no longer exists.
+        """
         client = self.clients.get(client_id)
         return client, self._waiting[client_id].pop(request_id, None) if client else None
 

@@ -1,7 +1,8 @@
-"""Effects that every sans-I/O core may ask for; each daemon adds its own beside its core.
+"""Effects common to all daemons: the I/O requests that their I/O-free state machines (cores) return.
 
-A core's input methods return a list of effects in the order they must be carried out. Time and ids come in as
-arguments; timers go out as effects and come back through the core's `timer(name, now)`.
+Each daemon defines further effects beside its core. A core's input methods return a list of effects in the order they
+must be carried out. Time and ids come in as arguments; timers go out as effects and come back through the core's
+`timer(name, now)`.
 """
 
 from __future__ import annotations
@@ -17,12 +18,12 @@ from hashell.ra.agent import AgentId, AgentJob
 
 @dataclass(frozen=True, slots=True)
 class Effect:
-    """Base of all effects."""
+    """Base class of the I/O requests that a state machine returns for its daemon to execute."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetTimer(Effect):
-    """Call `timer(name, now)` once in `seconds`; setting a running timer restarts it."""
+    """Effect: start or restart a named one-shot timer, which calls the state machine's `timer` on expiry."""
 
     name: str
     seconds: float
@@ -58,7 +59,7 @@ class SendPeer(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReplyClient(Effect):
-    """Reply to a client's request: as a response if `sync`, otherwise as an event."""
+    """Effect: reply to a client's request, as an IPC response if it is synchronous and otherwise as an event."""
 
     client_id: str
     request_id: int
@@ -109,7 +110,7 @@ class RunAgent(Effect):
 
 @dataclass(frozen=True, slots=True)
 class KillRun(Effect):
-    """Kill a running agent; `agent_ended` is still called."""
+    """Effect: kill a running agent process. Its result is still reported through `agent_ended`."""
 
     run: int
 

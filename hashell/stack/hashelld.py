@@ -269,7 +269,10 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
 
 
 def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callable[[int, str], None]) -> int:
-    """Run the node in this process. `report(exit code, message)` receives the outcome of the start."""
+    """Start and supervise the node's daemons from this process until the node stops; return the exit code.
+
+    `report(exit code, message)` receives the outcome of the start.
+    """
     from hashell.stack.runtime import setup_logging
     from hashell.stack.supervisor.processes import NodeProcess, set_process_name
 

@@ -59,7 +59,10 @@ def report_task_failure(task: asyncio.Task[Any]) -> None:
 
 
 def guard_core(core: T) -> T:
-    """Wrap a core so that any exception from its methods is an internal error, even if a caller would catch it."""
+    """Wrap a daemon's state machine so that any exception from its methods is a fatal internal error.
+
+    This applies even if a caller would catch the exception.
+    """
     return cast(T, _Guard(core))
 
 
@@ -85,7 +88,10 @@ def _guard_method(call: Callable[..., Any], name: str) -> Callable[..., Any]:
 
 
 def fingerprint(given: Input) -> str:
-    """Return a hash of an input that ignores call IDs and sender names."""
+    """Return a hash of a request or message, used to recognize one that crashed the daemon before.
+
+    Call IDs and sender names are ignored.
+    """
     data = given if isinstance(given, bytes) else compact(given).encode()
     return hashlib.sha256(_VOLATILE_ATTRIBUTES.sub(b"", data)).hexdigest()[:32]
 
@@ -102,7 +108,7 @@ def blocklist_keys(given: Input) -> list[str]:
 
 
 def is_refused(settings: NodeSettings, given: Input) -> bool:
-    """Return whether this input is blocked because it recently crashed the daemon repeatedly."""
+    """Return whether a request or message is blocklisted because it recently crashed the daemon repeatedly."""
     return bool(settings.refused) and settings.refused.get(fingerprint(given), 0.0) > time.monotonic()
 
 

@@ -17,7 +17,10 @@ _PRIORITIES = ((logging.CRITICAL, 2), (logging.ERROR, 3), (logging.WARNING, 4), 
 
 
 def send_record(address: str, daemon: str, record: logging.LogRecord) -> None:
-    """Send a record if it is an event or at least a warning. It is dropped if journald is absent or busy."""
+    """Send a log record to journald if it is a structured cluster event, or has level WARNING or higher.
+
+    It is dropped if journald is absent or busy.
+    """
     event: Event | None = getattr(record, "event", None)
     if event is None and record.levelno < logging.WARNING:
         return

@@ -103,7 +103,10 @@ class LogFile(logging.Handler):
         self._begin()
 
     def _begin(self) -> None:
-        """Reset the per-process state. After a fork, the writer thread is gone and the lock may be held."""
+        """Initialize the log handler's queue, lock and writer state for the current process.
+
+        This is repeated after a fork, when the writer thread is gone and the lock may be held.
+        """
         self._process = os.getpid()
         # Reentrant, because a finalizer may log while a line is being queued.
         self._change = threading.Condition(threading.RLock())

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def find_eligible_nodes(ws: WorkingSet) -> dict[str, set[str]]:
-    """Return the node names for each top-level resource, following locations and mandatory colocations.
+    """Map each top-level resource to the nodes that its location and mandatory colocation constraints allow.
 
     Temporary bans do not count: those of `resource move` and `ban`, and rules on dates or transient attributes.
     """
@@ -96,9 +96,10 @@ def _apply_locations(ws: WorkingSet, top: Resource, temporary: set[str]) -> set[
 
 
 def _list_colocations(ws: WorkingSet) -> Iterator[tuple[Resource, Resource, bool, bool]]:
-    """Yield the mandatory same-node colocations as (dependent, primary, is positive, names a role of the primary).
+    """Yield each pair of top-level resources that must, or must not, run on the same node.
 
-    The members of resource sets count as depending on each other.
+    Items are (dependent, primary, whether they must be together, whether the constraint requires a specific role of the
+    primary). The members of resource sets count as depending on each other.
     """
     query = CibQuery(ws.cib)
     tops = {base_name(part.id): top for top in ws.resources if not top.removed for part in top.walk()}

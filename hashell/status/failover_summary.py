@@ -73,7 +73,7 @@ class Takeover:
         return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
 
     def advice(self) -> str:
-        """Return a suggestion for faster failover, or ""."""
+        """Return advice to clone the resource's server if that would make failover notably faster, else ""."""
         if self.covered and self.servers >= _WORTH_A_CLONE:
             sooner = f"{self.resource} could fail over {self.servers:.1f} s faster"
             return f"{sooner} if its server were cloned on all nodes and only the virtual IP moved"
@@ -105,7 +105,10 @@ def takeovers(cib: _Element) -> dict[str, Takeover]:
 
 
 def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> list[str]:
-    """Return a line for each resource whose failover behaviour is new or changed, if leases are in use."""
+    """Compare two CIBs and return a message for each resource whose failover behaviour is new or changed.
+
+    The list is empty unless fencing leases are in use with at least one of the two.
+    """
     now, then = lease.under(before), lease.under(after)
     if not now.held and not then.held:
         return []

@@ -1,4 +1,4 @@
-"""The rate of recurring failures.
+"""Calculation of how often a resource fails.
 
 The CIB has only the fail count and the last failure time, so it is compared with earlier snapshots: those of this
 process, or scheduler inputs that this node saved while it was DC.

@@ -106,7 +106,10 @@ def _exceeds_promoted_max(instance: Resource) -> bool:
 
 
 def _list_promotions(cib: etree._Element, resource: Resource, node: str) -> Iterator[str]:
-    """Yield the transition key of the last non-recurring operation of each primitive that is promoted on `node`."""
+    """Yield an identifier for each promotion of the resource that is currently in effect on the node.
+
+    It is the transition key of the promoted primitive's last non-recurring operation.
+    """
     for leaf in _walk(resource):
         if leaf.variant != Variant.PRIMITIVE or PROMOTED not in _find_roles(leaf, node):
             continue

@@ -22,9 +22,9 @@ LEAVING = ("stop", "demote", "migrate_to")
 
 
 def restore_start_records(cib: _Element, tasks: Collection[str]) -> None:
-    """Insert a successful start before each pending operation of the kinds in `tasks`.
+    """Restore the start records in the CIB that pending operations of the given types have overwritten.
 
-    The start becomes the oldest record, so all other records still apply.
+    A successful start is inserted as the resource's oldest record, so all other records still apply.
     """
     for state in filter(is_member, cib.iterfind("status/node_state")) if tasks else ():
         for pending in [each for each in state.iterfind(_PENDING) if each.get("operation") in tasks]:

@@ -42,7 +42,10 @@ def _list_remote_nodes(cib: _Element) -> list[RemoteNode]:
 
 
 def warning(node: RemoteNode, host: str) -> tuple[str, str]:
-    """Return the message and remedy for readdressing a remote node connected to the Pacemaker node `host`."""
+    """Return (warning, remedy) for an address change that would make a remote node's resources run twice.
+
+    `host` is the cluster node connected to it, which runs Pacemaker and so does not stop them first.
+    """
     return (
         f"the resources on {node.name} would keep running at {node.address} and be started a second time: {host} is "
         "connected to it and runs Pacemaker, which does not stop them first",

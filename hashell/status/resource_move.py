@@ -136,7 +136,7 @@ class Move:
         return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
 
     def _changed_constraints(self, cib: Cib) -> list[str]:
-        """Return the ids of the move and ban constraints added or changed since `begin`."""
+        """Return the ids of the move and ban constraints added or changed since this resource move began."""
         before = self._before
         return [
             name

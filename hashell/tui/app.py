@@ -240,7 +240,7 @@ class Monitor(NavigationActions):
         return max(self.size.width // _BOARD_WIDTH, 1)
 
     def _is_cluster_visible(self, index: int) -> bool:
-        """Return whether a cluster is on screen together with the current one."""
+        """Return whether the cluster with this index is among those currently shown side by side."""
         return index // self._clusters_per_screen == self.current // self._clusters_per_screen
 
     def _choose_boards(self) -> None:

@@ -20,7 +20,10 @@ from hashell.tui.sources.targets import MonitorTarget
 
 
 class ClusterView:
-    """The model behind the widgets. `shown` is the live snapshot, a saved scheduler input or a simulation result."""
+    """The data that the monitor displays for one cluster.
+
+    `shown` is the live status snapshot, a saved scheduler input or a simulation result.
+    """
 
     def __init__(self, watched: MonitorTarget) -> None:
         self.watched = watched
@@ -43,7 +46,7 @@ class ClusterView:
 
     @property
     def has_live_source(self) -> bool:
-        """Whether the source is a running cluster."""
+        """Whether the displayed data comes from a running cluster."""
         return isinstance(self.watched.source, LiveSource)
 
     @property
@@ -75,7 +78,7 @@ class ClusterView:
         )
 
     def events(self) -> list[Event]:
-        """Return the observed events or, for a past or simulated state, those recorded in its CIB."""
+        """Return the cluster events to display: those observed live, or those in a past or simulated state's CIB."""
         if self.other is not None and self.other.cib is not None:
             return events_of(self.other.cib, self.other.board)
         return list(self._chronicle)

@@ -56,7 +56,10 @@ class EndpointSelector:
         return source
 
     async def better(self) -> SnapshotSource:
-        """Wait for a better connection and return it: the preferred node, or a quorate one if this one lacks quorum."""
+        """Wait until the monitor can connect through a better node, and return the new connection.
+
+        That is the preferred node or, if the current node lacks quorum, a node that has it.
+        """
         while True:
             await asyncio.sleep(RETURN_SECONDS)
             board = self._view.live.board
@@ -74,7 +77,7 @@ class EndpointSelector:
     def _others(self, why: str = "does not answer") -> list[MonitorTarget]:
         """Return the other nodes through which the monitor can connect if its preferred node is unavailable.
 
-        Those without saved scheduler inputs use the preferred node's.
+        For replaying past states, they fall back to the preferred node's saved scheduler inputs.
         """
         if time.monotonic() < self._next_round:
             return []

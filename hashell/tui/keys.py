@@ -198,10 +198,10 @@ _PROBLEMS = next(command.key for command in COMMANDS if command.action == "tab('
 
 
 def key_for(command: str, *, is_listed: bool = False) -> str:
-    """Return instructions for running a hashell command from the monitor, independent of the cursor position.
+    """Return a hint on which key to press to run a suggested hashell command from the monitor.
 
-    They name a key and its target, or refer to the Problems tab, whose details offer the command. `is_listed` means
-    that this tab is already open.
+    It names a shortcut and its target, so that it holds wherever the cursor is, or refers to the Problems tab, which
+    offers the command. `is_listed` means that this tab is already open.
     """
     if way := find_key_hint(command, _KEY_HINTS):
         return way
@@ -211,7 +211,7 @@ def key_for(command: str, *, is_listed: bool = False) -> str:
 
 
 def with_key(command: str) -> str:
-    """Return a suggested command, preceded by its equivalent key if there is one."""
+    """Format a suggested hashell command, preceded by its keyboard shortcut if it has one."""
     way = find_key_hint(command, _KEY_HINTS)
     return f"{way}  ({command})" if way else command
 

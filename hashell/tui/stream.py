@@ -15,7 +15,10 @@ from hashell.tui.sources.targets import target_for_source
 
 
 def stream(source: Source) -> int:
-    """Write frames until the cluster connection is lost (print the reason, return 1) or stdout is closed (return 0)."""
+    """Stream the cluster status to stdout, and return the exit code.
+
+    Return 0 when stdout is closed. If the cluster connection is lost, print the reason and return 1.
+    """
     try:
         reason = asyncio.run(_stream(source))
     except BrokenPipeError:

@@ -30,7 +30,7 @@ _SERVING = {"--web": False, "--actions": False, "--host": True, "--port": True, 
 
 
 def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
-    """Serve until interrupted. Returns the exit code."""
+    """Serve the monitor to web browsers until interrupted, and return the exit code."""
     try:
         import textual_serve  # noqa: F401
     except ModuleNotFoundError:

@@ -107,7 +107,10 @@ def _call_order(operation: etree._Element) -> tuple[bool, int]:
 
 
 def _since_start(operations: list[etree._Element]) -> list[etree._Element]:
-    """Return the operations since the resource last started or changed its role; none if it has stopped since."""
+    """Filter a resource's operation history down to the entries since its last start or role change.
+
+    A completed stop discards all entries up to and including itself.
+    """
     current: list[etree._Element] = []
     for operation in operations:
         name = operation.get("operation")

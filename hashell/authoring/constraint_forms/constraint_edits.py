@@ -63,9 +63,9 @@ def subject_of(values: Values) -> str:
 
 
 def _other(values: Values) -> str:
-    """Return the resources that a constraint's subject is colocated with or ordered after.
+    """Return the resources that a colocation or order constraint makes its dependent resources follow.
 
-    Return '' unless the constraint is a two-sided colocation or order.
+    For "A with B" or "A after B", that is B. Return '' unless the constraint is a two-sided colocation or order.
     """
     if values["keyword"] not in ("colocation", "order") or not is_pair(values):
         return ""
@@ -182,7 +182,7 @@ def _change_test(old: Values, new: dict[str, str], part: str, test: str) -> dict
 
 
 def _remove_resource_set(values: Values, gone: int) -> dict[str, str]:
-    """Remove one resource set from the values and renumber the following ones."""
+    """Return a constraint's form values with one resource set removed and the later sets renumbered."""
     kept: dict[str, str] = {}
     for name, value in values.items():
         number, dot, rest = name.partition(".")

@@ -1,4 +1,4 @@
-"""The form fields behind the slots of a constraint sentence: their help texts and choices."""
+"""The input fields of the constraint editor, with their help texts and choices."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class ScoreField(Field):
 
 
 def slot_field(config: Configuration, values: Values, slot: str) -> Field:
-    """Return the form field for a sentence slot, with choices taken from the configuration."""
+    """Build one input field of the constraint editor, with choices taken from the configuration."""
     part, _, name = slot.rpartition(".")
     about, kind, choices = _MAKERS[name](config, values, part)
     make = {"resources": ResourceTargetsField if values["keyword"] == "location" else Field, "points": ScoreField}.get(

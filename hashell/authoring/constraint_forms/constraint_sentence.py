@@ -35,10 +35,11 @@ _MAY_BE_PROMOTED = (".role", "role")
 
 @dataclass(frozen=True)
 class Sentence:
-    """A constraint as a sentence with slot `values`. `subject` is the id being edited, or '' for a new constraint.
+    """A constraint presented for editing as an English sentence with fillable fields (slots).
 
-    `comments` are the comment lines above its statement, and `before` its initial values. `opened` lists the hidden
-    slots that the user added, and `named` is whether the user chose the id.
+    `subject` is the constraint's id, or '' for a new one. `values` and `before` are the current and initial field
+    values, and `comments` the comment lines above its statement. `opened` lists the hidden fields that the user added,
+    and `named` is whether the user chose the id.
     """
 
     config: Configuration
@@ -59,7 +60,7 @@ class Sentence:
 
     @property
     def pieces(self) -> tuple[Piece, ...]:
-        """The visible parts of the sentence: fixed words, and slots with their current text."""
+        """The fixed words and editable fields that display this constraint as an English sentence."""
         shown = [piece for piece in pieces_of(self.values) if not self._is_hidden(piece)]
         more = [Piece("+", MORE)] if self._additions() else []
         return (*shown, *more)
@@ -70,7 +71,7 @@ class Sentence:
 
     @property
     def fields(self) -> tuple[Field, ...]:
-        """The fields for the sentence's slots and for the constraint id."""
+        """The form fields for all editable parts of this constraint, including its id."""
         slots = dict.fromkeys(piece.slot for piece in pieces_of(self.values) if piece.slot)
         return (*(self.slot(slot) for slot in slots), self.slot("id"))
 
@@ -120,7 +121,10 @@ class Sentence:
         return text
 
     def faults(self) -> dict[str, str]:
-        """Return the validation errors by slot. Unchanged values are not checked, so they cannot block other edits."""
+        """Validate the edited constraint, and return the error messages by field key.
+
+        Unchanged values are not checked, so they cannot block other edits.
+        """
         found = {}
         for each in self.fields:
             value = self.values.get(each.key, "")
@@ -178,7 +182,10 @@ def _suggest_id(config: Configuration, values: Mapping[str, str]) -> str:
 
 
 def rule_of(config: Configuration, name: str) -> Sentence | None:
-    """Return a constraint as an editable sentence, or None if it is not a constraint or the conversion is lossy."""
+    """Load an existing constraint for editing as an English sentence with fillable fields.
+
+    Return None if the id is not that of a constraint, or if the conversion would lose information.
+    """
     element = config.find(name)
     if element is None or element.tag not in CONSTRAINTS:
         return None
@@ -191,7 +198,7 @@ def rule_of(config: Configuration, name: str) -> Sentence | None:
 
 
 def new_rule(config: Configuration, resource: str, relation: str = constraint_edits.WITH) -> Sentence:
-    """Return a new, incomplete constraint sentence for a resource."""
+    """Start a new constraint for a resource, as an English sentence with fields for the user to fill in."""
     values = constraint_edits.initial_values(relation, resource)
     return Sentence(config, values | {"id": _suggest_id(config, values)})
 

@@ -33,7 +33,10 @@ def index_objects(cib: Cib) -> dict[Key, Element]:
 
 
 def identify(statement: Statement) -> Key:
-    """Return the key of the object that a statement defines. Its name is empty if the statement has no id."""
+    """Return the (id, is-node) key of the configuration object that a crm statement defines.
+
+    The id is empty if the statement has none.
+    """
     return Key(object_id(statement.element), statement.is_node)
 
 

@@ -29,7 +29,10 @@ def render_editable(config: Configuration) -> str:
 
 
 def compute_revision(text: str) -> str:
-    """Return a short hash of masked text. Hashing the secrets would let a reader test guesses against the result."""
+    """Return a short hash that identifies a version of the configuration text.
+
+    Secrets must already be masked, or a reader could test guesses against the hash.
+    """
     return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:16]
 
 

@@ -30,7 +30,10 @@ def mask_attribute(element: Element, attribute: str = "value") -> str:
 
 
 def build_masked_copy(config: Configuration, omitted: Collection[str | None] = ()) -> Configuration:
-    """Return a copy without status and secrets, and without the nvpairs whose ids are `omitted`."""
+    """Return a copy of the CIB's configuration with secrets masked and no status section.
+
+    The nvpairs whose ids are listed in `omitted` are removed.
+    """
     root = etree.Element("cib", dict(attributes(config.root)))
     root.append(deepcopy(config.configuration))
     for comment in root.iter(etree.Comment):
@@ -76,7 +79,10 @@ def _iter_own(element: Element) -> Iterator[Element]:
 
 
 def _describe_scope(pair: Element) -> list[str]:
-    """Return a key that tells same-named nvpairs apart: their rules and enclosing operation or alert recipient."""
+    """Return a key that distinguishes an nvpair from others of the same name in one configuration object.
+
+    It consists of the rules of the nvpair's set and the enclosing operation or alert recipient.
+    """
     owners = pair.iterancestors("op", "recipient")
     return [
         *map(compute_signature, pair.iterfind("../rule")),

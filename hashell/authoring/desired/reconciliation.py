@@ -145,9 +145,10 @@ def _resolve_sets(config: Configuration, statements: Sequence[Statement]) -> Non
 
 
 def _collect_options(config: Configuration, statements: Sequence[Statement]) -> dict[str, dict[str, str]]:
-    """Return the specified properties and defaults by set. Raises HashellError if two statements disagree.
+    """Collect the cluster properties and defaults that crm statements set, grouped by attribute set id.
 
-    The daemons' own properties, which an exported configuration contains, are dropped from the statements.
+    Properties that the daemons maintain, which an exported configuration contains, are dropped from the statements.
+    Raises HashellError if two statements disagree.
     """
     sets: dict[str, dict[str, str]] = {}
     for statement in (each for each in statements if each.keyword in PROPERTY_LIKE):
@@ -164,9 +165,9 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
 
 
 def _sort_out_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
-    """Handle the cluster properties or defaults of one set that the configuration files omit.
+    """Keep or delete the cluster properties or defaults that are in the CIB but not in the applied files.
 
-    Run-time options are kept. Others are deleted if `prune` is set, and otherwise recorded as extra.
+    Options set at run time are kept. Others are deleted if `prune` is set, and otherwise reported as extra.
     """
     for pair in block.findall("nvpair"):
         name = pair.get("name", "")
@@ -224,7 +225,10 @@ def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Elemen
 
 
 def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: Leftovers) -> Iterator[CheckWarning]:
-    """Yield a warning for each kept meta attribute that contradicts the one that the files give to a container."""
+    """Yield a warning when a resource's preserved meta attribute overrides that of its group or clone.
+
+    For example, a member keeps target-role=Stopped although the applied configuration files start its group.
+    """
     kept = {
         (owner, pair.get("name", "")): pair.get("value", "")
         for owner, pair in leftovers.kept

@@ -41,7 +41,10 @@ def list_runtime_constraints(cib: Element) -> list[Element]:
 
 
 def find_lost_constraints(before: Element, after: Element) -> Iterator[tuple[str, list[str]]]:
-    """Yield each run-time constraint that is deleted along with a group or clone, and the members that remain."""
+    """Find the constraints created at run time, such as bans, that vanish with a deleted group or clone.
+
+    Yield each constraint's id with the surviving member resources, to which it no longer applies.
+    """
     remaining = {
         each.get("id") for path in ("resources//*", "constraints/*") for each in after.iterfind(f"configuration/{path}")
     }

@@ -27,9 +27,10 @@ class LoggedCommand:
 
 
 def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -> Iterator[str]:
-    """Yield the log as a shell script in time order. `undone` holds the times of changes that were rolled back.
+    """Yield a session's logged commands as the lines of a shell script, in time order.
 
-    Those commands are commented out, and so are the rollbacks: on replay, they could undo another user's change.
+    Commands that were rolled back, identified by the times in `undone`, are commented out. So are the rollbacks: on
+    replay, they could undo another user's change.
     """
     ordered = sorted(done, key=lambda each: each.when)
     gone = {_command_running_at(ordered, moment) for moment in undone}
@@ -42,7 +43,7 @@ def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -
 
 
 def _command_running_at(ordered: Sequence[LoggedCommand], moment: float) -> int:
-    """Return the index of the last command that was running at `moment`, or -1."""
+    """Return the index of the last logged command that was running at the given time, or -1."""
     return max((number for number, one in enumerate(ordered) if one.when <= moment <= one.ended), default=-1)
 
 
@@ -86,7 +87,10 @@ def _chain_on_success(step: str) -> str:
 
 
 def command_for_statements(statements: Sequence[Statement], replaces: bool) -> str:
-    """Return the redacted command that applies statements: `configure …` for one new object, else `load update`."""
+    """Format crm statements as an equivalent hashell command for the command log, with secrets redacted.
+
+    One new object gives `configure …`; anything else gives `configure load update`.
+    """
     texts = [
         " ".join(shlex.quote(_redact_word(word.text)) for word in statement.words)
         or redact_configuration(statement.source)

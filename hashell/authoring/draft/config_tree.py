@@ -27,7 +27,10 @@ _TITLES = {
 
 @dataclass(frozen=True)
 class Entry:
-    """An object in the outline. `depth` is its nesting level, and `about` its agent or statement keyword."""
+    """One row of the configuration editor's tree, representing a resource, constraint or other object.
+
+    `depth` is its nesting level, and `about` its agent or statement keyword.
+    """
 
     section: str
     id: str
@@ -39,7 +42,10 @@ class Entry:
 
 
 def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
-    """Return all objects by section, in configuration order. Deleted objects keep their former position."""
+    """Build the rows of the configuration editor's tree, grouped by section and in configuration order.
+
+    Objects with an uncommitted deletion keep their former position.
+    """
     found = [_entry(after.query, element, marks) for element in after.objects()]
     places = {entry.id: entry for entry in found}
     previous: Entry | None = None
@@ -53,7 +59,7 @@ def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
 
 
 def descendant_ids(entry: Entry, entries: Sequence[Entry]) -> list[str]:
-    """Return the ids of a container's descendants, excluding deleted ones."""
+    """Return the ids of the resources nested in a group, clone or bundle, excluding deleted ones."""
     behind = entries[entries.index(entry) + 1 :]
     return [each.id for each in takewhile(lambda each: each.depth > entry.depth, behind) if each.mark != GONE]
 

@@ -11,7 +11,7 @@ from hashell.lightclass import dataclass
 
 @dataclass(frozen=True)
 class DraftConflict:
-    """A conflict on the object `name`. `lines` is the diff from the cluster's version (-) to the draft's (+)."""
+    """A merge conflict on one configuration object, as a diff from the cluster's version to the user's draft."""
 
     name: str
     lines: tuple[str, ...]

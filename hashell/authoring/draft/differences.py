@@ -15,14 +15,20 @@ NEW, CHANGED, GONE = "+", "~", "-"
 
 
 def differences(before: Cib, after: Cib) -> dict[str, str]:
-    """Map the id of each differing object to +, ~ or -, in the order of `after` with deleted objects last."""
+    """Compare two CIBs and map each differing object's id to + (added), ~ (changed) or - (deleted).
+
+    The order is that of the newer CIB, with deleted objects last.
+    """
     old, new = _contents(before), _contents(after)
     marks = {name: NEW if name not in old else CHANGED for name in new if new[name] != old.get(name)}
     return marks | {name: GONE for name in old if name not in new}
 
 
 def _contents(cib: Cib) -> dict[str, bytes]:
-    """Return each object's canonical XML by id. A container's members are reduced to their ids."""
+    """Map each configuration object's id to its canonical XML, for comparing two CIBs.
+
+    The members of a group, clone or bundle are reduced to their ids.
+    """
     return {object_id(element): _content(element) for element in cib.objects()}
 
 

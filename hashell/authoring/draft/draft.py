@@ -85,15 +85,16 @@ class Notes:
         return False
 
     def taken(self) -> list[str]:
-        """Return and clear the collected lines."""
+        """Return the validation and commit messages collected so far, and clear the buffer."""
         lines, self.lines = self.lines, []
         return lines
 
 
 class Draft:
-    """The draft of one cluster. Any method may raise HashellError, which leaves the draft unchanged.
+    """A user's uncommitted copy of a cluster's configuration in the interactive editor.
 
-    `active` returns the ids of the resources that are running according to a CIB.
+    Any method may raise HashellError, which leaves the draft unchanged. The `active` callback returns the ids of the
+    resources that are running according to a CIB.
     """
 
     def __init__(
@@ -253,7 +254,7 @@ class Draft:
 
     @property
     def done(self) -> tuple[LoggedCommand, ...]:
-        """The timestamped command log, with one entry per commit."""
+        """The session's edits as timestamped hashell commands, with one entry per commit."""
         return tuple(group_by_commit(self._done))
 
     def findings(self) -> list[Finding]:
@@ -281,14 +282,14 @@ class Draft:
     # -- the cluster ---------------------------------------------------------------------------------------
 
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
-        """Rebase the draft onto the `current` CIB, which is not modified.
+        """Rebase the draft's uncommitted changes onto a newer CIB, without modifying that CIB.
 
         `settled` maps conflicting object ids to whether the draft wins. Raises HashellError on an unresolved conflict.
         """
         self._space.follow(current, settled)
 
     def overlaps(self, current: Element) -> tuple[DraftConflict, ...]:
-        """Return the objects on which the draft conflicts with the `current` CIB, with both versions."""
+        """Return the merge conflicts between the draft and the cluster's current CIB, as one diff per object."""
         found = self._clashes(current)
         if not found:
             return ()
@@ -314,7 +315,7 @@ class Draft:
             self._connection.end()
 
     def break_off(self) -> None:
-        """Close the connection, so that an operation blocked on it in another thread fails."""
+        """Close the draft's cluster connection, to abort an operation that is blocked on it in another thread."""
         self._connection.end()
 
     def commit(self, *, force: bool = False, shown: Element | None = None) -> list[str]:

@@ -31,9 +31,10 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class ResumedDraft:
-    """A restored draft. `root` is the current CIB with the draft applied.
+    """Uncommitted configuration changes restored from an earlier editor session.
 
-    `lost` lists the objects for which a later commit won. `whose` lists the authors, who may share one account.
+    `root` is the current CIB with the changes applied. `lost` lists the objects whose changes a later commit overrode.
+    `whose` lists the authors, who may share one account.
     """
 
     root: Element
@@ -43,19 +44,22 @@ class ResumedDraft:
 
 
 class DraftStore:
-    """The on-disk store for one cluster's draft."""
+    """The on-disk store that keeps a user's uncommitted changes to one cluster between editor sessions."""
 
     def __init__(self, place: Source, environ: Mapping[str, str] | None = None) -> None:
         self._environ = os.environ if environ is None else environ
         self._path = record_directory(self._environ).parent / "drafts" / record_name(place)
 
     def write(self, before: Element, after: Element, command: str, others: tuple[str, ...] = ()) -> None:
-        """Save the draft and delete the autosave. `others` are its co-authors. Raises HashellError."""
+        """Save uncommitted configuration changes for the next session, and delete this process's autosave file.
+
+        `others` names any co-authors of the changes. Raises HashellError.
+        """
         self._write(self._path, before, after, command, others)
         self.release()
 
     def hold(self, before: Element, after: Element, command: str) -> None:
-        """Write this process's autosave file. Raises HashellError."""
+        """Write the uncommitted configuration changes to this process's autosave file. Raises HashellError."""
         self._write(self._held, before, after, command)
 
     def release(self) -> None:

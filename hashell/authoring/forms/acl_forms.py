@@ -41,7 +41,10 @@ class Permission:
         return permission_text(found) if found is not None else ""
 
     def write(self, element: Element, value: str) -> None:
-        """Replace the permission, or remove it if `value` is empty. Raises HashellError for invalid syntax."""
+        """Replace an ACL role's permission with the form field's value, or remove it if the value is empty.
+
+        Raises HashellError for invalid syntax.
+        """
         found = self._find(element)
         rights = self.parser.parse_line(logical_lines(f"role r {value}")[0]).element if value else ()
         place = element.index(found) if found is not None else len(element)

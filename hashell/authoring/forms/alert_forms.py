@@ -27,7 +27,10 @@ _EVENTS = (
 
 @dataclass(frozen=True)
 class Selection:
-    """A field binding for an alert's event types. Types that stay selected keep their sub-elements."""
+    """Binds a form field to the event types in an alert's `<select>` element.
+
+    Event types that stay selected keep their child elements.
+    """
 
     def read(self, element: Element) -> str:
         found = element.find("select")

@@ -29,7 +29,10 @@ class FieldBinding(Protocol):
 
 @dataclass(frozen=True)
 class Attribute:
-    """A binding to an XML attribute of the object, or of a child element that is created on demand."""
+    """Binds a form field to an XML attribute of a configuration object or of one of its child elements.
+
+    A missing child element is created on demand.
+    """
 
     name: str
     inside: str = ""
@@ -59,7 +62,7 @@ def own_sets(element: Element, tag: str) -> list[Element]:
 
 @dataclass(frozen=True)
 class Pair:
-    """A binding to an nvpair in an attribute set. `also` lists aliases of its name."""
+    """Binds a form field to one nvpair in an attribute set. `also` lists aliases of the nvpair's name."""
 
     tag: str
     name: str
@@ -93,7 +96,10 @@ def _remove_and_prune(part: Element) -> None:
 
 
 def _set_for(element: Element, tag: str) -> Element:
-    """Return the attribute set for a new nvpair. If one must be created, it goes last so that it takes precedence."""
+    """Find or create the attribute set of a configuration object in which to store a new nvpair.
+
+    A newly created set goes last, so that it takes precedence.
+    """
     if element.tag == tag:
         return element
     own = own_sets(element, tag)
@@ -187,7 +193,10 @@ class Operation:
 
 @dataclass(frozen=True)
 class Members:
-    """A binding to the ordered member ids of a group, clone or bundle. `find` looks up a resource by id."""
+    """Binds a form field to the ordered member ids of a group, clone or bundle.
+
+    The `find` callback looks up a resource by id.
+    """
 
     find: Callable[[str], Element | None]
 
@@ -241,7 +250,7 @@ class ChildAttributes:
 
 @dataclass(frozen=True)
 class References:
-    """A binding to a list of id references, such as a tag's objects or a user's roles."""
+    """Binds a form field to a list of id references, such as a tag's objects or an ACL user's roles."""
 
     tag: str
 

@@ -46,7 +46,10 @@ _OTHERS = (
 
 @dataclass(frozen=True)
 class CatalogueEntry:
-    """A catalogue entry. `what` is the argument for `new_form`, and `words` are extra search keywords."""
+    """A wizard, agent or object type that the user can pick when adding to the configuration.
+
+    `what` identifies it to `new_form`, and `words` holds extra search keywords.
+    """
 
     what: str
     name: str
@@ -123,9 +126,10 @@ def _kind(name: str) -> str:
 
 
 def search_catalogue(things: Sequence[CatalogueEntry], text: str) -> list[CatalogueEntry]:
-    """Return the entries that match every word of `text`, best first. An empty text lists all, wizards first.
+    """Search the addable wizards, agents and object types for all words of a query, best match first.
 
-    Missing agents come last, as do legacy plugins unless searched for. If nothing matches, typos are tolerated.
+    An empty query lists all, wizards first. Agents that are not installed come last, as do legacy plugins unless
+    searched for. If nothing matches, typos are tolerated.
     """
     words = text.lower().split()
     scored = _score_entries(things, words, _match_score) or _score_entries(things, words, _fuzzy_match_score)
@@ -144,7 +148,7 @@ def _score_entries(
 
 
 def _match_score(thing: CatalogueEntry, word: str) -> int:
-    """Return how well a search word matches an entry, from 0 (no match) to 100."""
+    """Score a search word against a catalogue entry's name, keywords and description, from 0 to 100."""
     own = thing.name.lower().rpartition(":")[2]
     purposes, about = thing.words.lower().split(), thing.about.lower().split()
     if word in (own, thing.name.lower()):

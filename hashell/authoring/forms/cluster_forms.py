@@ -49,7 +49,10 @@ def options_form(config: Configuration, element: Element) -> ElementForm:
 
 
 def new_options_form(config: Configuration, keyword: str) -> ElementForm:
-    """Return the form for the default `property`, `rsc_defaults` or `op_defaults` set, or for a new one."""
+    """Return the form for editing cluster properties, resource defaults or operation defaults.
+
+    It edits an existing attribute set, preferably the one with the standard id, or else creates that set.
+    """
     tag, section = SECTIONS[keyword]
     ident = DEFAULT_SET_IDS[keyword]
     held = config.configuration.findall(f"{section}/{tag}")
@@ -61,7 +64,7 @@ def new_options_form(config: Configuration, keyword: str) -> ElementForm:
 
 
 def _title(element: Element, keyword: str) -> str:
-    """Return the form title: the keyword, plus the set's id if that is not the default."""
+    """Return the title of an options form, such as `property`, plus the attribute set's id if non-standard."""
     ident = element.get("id", "")
     return keyword if ident == DEFAULT_SET_IDS[keyword] else f"{keyword} {ident}"
 

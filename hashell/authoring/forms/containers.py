@@ -91,7 +91,10 @@ def _slots(config: Configuration, element: Element) -> list[Slot]:
 
 
 def _members(config: Configuration, element: Element) -> Slot:
-    """Return a container's members field, which offers its current members and all top-level resources."""
+    """Build the form field for choosing the members of a group, clone or bundle.
+
+    It offers the current members and the eligible top-level resources.
+    """
     several, tags = element.tag == "group", _KINDS[element.tag][1]
     held = Members(config.find).read(element).split()
     free = [
@@ -148,7 +151,7 @@ def _bundle(element: Element) -> Iterator[Slot]:
 
 
 def _mapping_slots(element: Element, inside: str, tag: str, about: str) -> Iterator[Slot]:
-    """Yield a field for each existing port or storage mapping, and an empty one for adding another."""
+    """Yield a form field for each of a bundle's port or storage mappings, and an empty one for a new mapping."""
     there = [part.get("id", "") for part in element.findall(f"{inside}/{tag}")]
     for number, ident in enumerate([*there, ""], 1):
         name = f"{tag} {number}" if ident or there else tag

@@ -70,7 +70,10 @@ class ElementForm:
         return self._text(made)
 
     def _text(self, made: Element) -> str:
-        """Render a detached element as a statement, inside a temporary CIB because rendering depends on its section."""
+        """Render the form's edited XML element as a crm statement.
+
+        The element is placed in a temporary CIB, because rendering depends on the section that contains it.
+        """
         root = etree.Element("cib", {str(name): str(value) for name, value in self._config.root.items()})
         configuration = etree.SubElement(root, "configuration")
         configuration.append(copy.deepcopy(self._config.section("nodes")))
@@ -88,7 +91,7 @@ class ElementForm:
 
     @cached_property
     def _ids(self) -> IdStore:
-        """All ids in the configuration. Cached, because the statement is rebuilt on every key press."""
+        """All XML ids in use in the configuration, cached because the form needs them on every key press."""
         return self._config.ids()
 
 

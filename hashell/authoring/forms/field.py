@@ -16,7 +16,7 @@ _OWN = ("id", "description", "members")
 
 @dataclass(frozen=True)
 class Choice:
-    """A value that can be chosen, and what it means."""
+    """One selectable value of a form field, with its description."""
 
     value: str
     about: str = ""
@@ -66,7 +66,7 @@ class Field:
         return f"cannot be '{value}': {wanted.wanted}" if wanted is not None and not wanted.test(value) else ""
 
     def may_become(self, value: str) -> bool:
-        """Return whether an invalid value could become valid with more characters."""
+        """Return whether an invalid field value may be just a partly typed IP address."""
         return self.kind == "ip" and set(value.lower()) <= _OF_ADDRESSES
 
     def _unknown_choice_error(self, given: list[str]) -> str:

@@ -32,9 +32,9 @@ class Form(Protocol):
         """The initial values by field key."""
 
     def statement(self, values: Mapping[str, str]) -> str:
-        """Return the crm statements for `values`; omitted fields keep their initial value. Raises HashellError.
+        """Convert the values entered in this form to crm statements. Raises HashellError.
 
-        Parts of the object that have no field are preserved.
+        Omitted fields keep their initial value, and parts of the edited object that have no field are preserved.
         """
 
 

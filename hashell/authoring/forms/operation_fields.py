@@ -67,7 +67,7 @@ def _span(text: str, otherwise: str) -> str:
 
 
 def operation_slots(element: Element, info: AgentInfo, *, fence: bool = False) -> Iterator[Slot]:
-    """Yield fields for the resource's operations, and for recommended ones that it lacks."""
+    """Yield form fields for a resource's configured operations, and for others that its agent recommends."""
     held = element.findall("operations/op")
     names = [op.get("name", "") for op in held]
     for op, name in zip(held, names):

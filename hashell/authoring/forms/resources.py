@@ -80,7 +80,10 @@ def new_resource_form(
 
 
 def _propose_address(config: Configuration, element: Element) -> None:
-    """Preset a new server's listen address if there is exactly one virtual IP and no other server uses it."""
+    """Default a new server resource's listen address to the cluster's virtual IP.
+
+    This happens only if there is exactly one virtual IP and no other server uses it.
+    """
     query = config.query
     parameter, addresses = get_listen_parameter(query.agent(element).type), list(find_virtual_ips(config).values())
     if not parameter or parameter in query.parameters(element):
@@ -153,7 +156,7 @@ def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
 
 
 def _mask_if_secret(field: Field, given: Mapping[str, str]) -> Field:
-    """Return the field, masked if its value is a secret or contains credentials."""
+    """Turn a text field into a masked one if it holds a secret parameter or a URL with a password."""
     value = given.get(field.name, "")
     is_one = field.kind == "string" and (is_secret(field.name) or redact_url_password(value) != value)
     return replace(field, kind="secret") if is_one else field

@@ -39,7 +39,7 @@ class Section:
 
 
 def sections(fields: Iterable[Field]) -> list[Section]:
-    """Group fields into sections, in order of first appearance."""
+    """Group form fields into an always-visible section and collapsible ones, in order of first appearance."""
     parts: dict[str, list[Field]] = {"": []}
     for field in fields:
         title = "" if field.first else _TITLES.get(field.section.partition(" ")[0], field.section)

@@ -39,21 +39,24 @@ class Edge:
 
     @property
     def steps(self) -> list[tuple[End, End]]:
-        """The edge's segments between adjacent layers."""
+        """The segments of this constraint graph edge, as one pair of endpoints for each two adjacent layers."""
         ends = [self.left, *(End(box, 0) for box in self.way), self.right]
         return list(zip(ends, ends[1:]))
 
 
 @dataclass(eq=False)
 class Component:
-    """A connected component of the graph, in layers from left to right."""
+    """A connected component of the constraint graph, with its vertices arranged in layers from left to right."""
 
     layers: list[list[Box]]
     wires: list[Edge]
 
 
 def build_edges(boxes: Sequence[Box], links: Sequence[Link]) -> list[Edge]:
-    """Return one edge per pair of linked endpoints, ignoring links within a box."""
+    """Build the edges of the constraint graph, merging constraints that have the same two endpoints.
+
+    Constraints within one vertex, such as between members of a group, are ignored.
+    """
     ends = {port: End(box, row) for box in boxes for port, row in box.ports.items()}
     found: dict[tuple[End, End], Edge] = {}
     for link in links:
@@ -65,7 +68,7 @@ def build_edges(boxes: Sequence[Box], links: Sequence[Link]) -> list[Edge]:
 
 
 def find_components(boxes: Sequence[Box], wires: Sequence[Edge]) -> tuple[list[Component], list[Box]]:
-    """Return the graph's connected components and its isolated boxes."""
+    """Split the constraint graph into laid-out connected components and a list of isolated vertices."""
     home = {id(box): [box] for box in boxes}
     for wire in wires:
         one, other = home[id(wire.left.box)], home[id(wire.right.box)]
@@ -97,7 +100,7 @@ def _lay_out_component(boxes: Sequence[Box], wires: list[Edge]) -> Component:
 
 
 def _depths(boxes: Sequence[Box], wires: Sequence[Edge]) -> dict[int, int]:
-    """Return each box's layer number, reversing edges to break cycles."""
+    """Assign each vertex of the constraint graph to a layout layer, reversing edges to break cycles."""
     depths: dict[int, int] = {}
     waiting = list(boxes)
     while waiting:

@@ -1,4 +1,7 @@
-"""The boxes of the constraint graph: resources with their members and their location and ticket constraints."""
+"""The vertices of the constraint graph, drawn as one box per top-level resource.
+
+A box lists the resource's members and its location and ticket constraints.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,10 @@ _SIGNS = {"prefers": "→", "avoids": "↛", "never": "✗", "may": "→", "by-r
 
 @dataclass(frozen=True)
 class Line:
-    """A text line in a box. `subject` is the id of its resource or constraint, and `style` a palette style name."""
+    """One line of text in a resource's box in the constraint graph.
+
+    `subject` is the id of the resource or constraint that it shows, and `style` a palette style name.
+    """
 
     text: str
     subject: str
@@ -67,7 +73,10 @@ def port_of(name: str, promoted: bool) -> str:
 
 
 def boxes_of(configuration: Element, links: Iterable[Link], notes: Iterable[Note]) -> list[Box]:
-    """Return a box for each top-level resource, and for each other name that a constraint refers to."""
+    """Build the vertices of the constraint graph, one box per top-level resource.
+
+    Any other name that a constraint refers to, such as a tag, also gets a box.
+    """
     said: dict[str, list[Note]] = {}
     for note in notes:
         said.setdefault(note.resource, []).append(note)

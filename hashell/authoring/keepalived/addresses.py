@@ -19,7 +19,7 @@ _OPTIONS = {
 
 
 def convert_address(item: Item, interface: str) -> dict[str, str]:
-    """Return the parameters for an entry such as `192.0.2.1/24 dev eth0`, or none if it is not an address."""
+    """Convert a keepalived `virtual_ipaddress` entry to IPaddr2 parameters, or {} if it is not an address."""
     try:
         address = ipaddress.ip_interface(item.name)
     except ValueError:

@@ -27,7 +27,10 @@ def input_error(place: Place, message: str, hint: str) -> HashellError:
 
 
 class Preprocessor:
-    """Expands files as keepalived would on `node` ("" if unknown). `nodes` lists all nodes being imported."""
+    """Expands the includes, `$NAME` parameters and `@host` conditions of keepalived.conf for one node.
+
+    `node` is that node's name, or "" if unknown. `nodes` lists all nodes being imported.
+    """
 
     def __init__(self, node: str = "", nodes: Sequence[str] = (), include: IncludeReader | None = None) -> None:
         self.remarks: list[Warned] = []
@@ -38,7 +41,10 @@ class Preprocessor:
         self._size = 0
 
     def expand(self, text: str, file: str, depth: int = 0) -> Lines:
-        """Yield the effective lines of a file with their places. Raises HashellError."""
+        """Preprocess a keepalived.conf file and yield each resulting line with its source position.
+
+        Raises HashellError.
+        """
         lines = _strip_comments(text, file)
         for line, place in lines:
             if line:
@@ -95,7 +101,10 @@ class Preprocessor:
 
 
 def _strip_comments(text: str, file: str) -> Lines:
-    """Yield each line without its comment, refusing characters that would be misread."""
+    """Yield each line of keepalived.conf without its comment, together with its source position.
+
+    Raises HashellError for a character that would be misread.
+    """
     for number, line in enumerate(text.split("\n"), 1):
         place, found = Place(file=file, line=number), _CODE.match(line)
         code = found[0] if found else ""

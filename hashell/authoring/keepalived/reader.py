@@ -35,7 +35,7 @@ class Item:
         return next((item for item in self.inside if item.name == name), None)
 
     def value(self, name: str, default: str = "") -> str:
-        """Return the first argument of the named child item, or `default`."""
+        """Return the first argument of a setting in this keepalived.conf block, or the default if there is none."""
         found = self.find(name)
         return found.words[0] if found is not None and found.words else default
 
@@ -78,7 +78,7 @@ class _Tree:
 
 
 def read(text: str, file: str, preprocessor: Preprocessor | None = None) -> list[Item]:
-    """Parse a file into its top-level items. Raises HashellError for invalid syntax."""
+    """Parse keepalived.conf into its top-level settings and blocks. Raises HashellError for invalid syntax."""
     tree = _Tree()
     for line, place in (preprocessor or Preprocessor()).expand(text, file):
         words: list[str] = []

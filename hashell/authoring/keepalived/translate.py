@@ -43,5 +43,5 @@ class Translation:
         self.remarks = list({(str(one.place), one.message): one for one in remarks}.values())
 
     def statements(self) -> str:
-        """Return the script for `configure load update`."""
+        """Return the translated keepalived configuration as crm statements for `configure load update`."""
         return "".join(f"{line}\n" for line in ScriptWriter(self._nodes).write(self._units))

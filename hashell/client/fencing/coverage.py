@@ -82,7 +82,10 @@ def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, s
 
 
 def find_fencing_gaps_at(root: Element, wall: float) -> dict[str, FencingGap]:
-    """Map each node that is unfenceable at `wall` (epoch seconds) to the reason. Rules may depend on the date."""
+    """Map each node that cannot be fenced at a given time (epoch seconds) to the reason.
+
+    The time matters because the location rules of fence devices may depend on the date.
+    """
     return find_fencing_gaps(root, device_users(root, wall))
 
 
@@ -157,7 +160,7 @@ def device_users(root: Element, wall: float) -> Users:
 
 
 def _with_transient(part: Element, root: Element) -> Element | None:
-    """Return a copy of a reduced CIB, adding the transient node attributes that its location rules test.
+    """Return a copy of a fencing-only CIB extract with the transient node attributes that its rules need.
 
     They are taken from the full CIB and stored as permanent attributes. Return None if there are none.
     """
@@ -222,7 +225,10 @@ def _find_barred_devices(root: Element, users: Users) -> dict[str, str]:
 
 
 def _presence(root: Element) -> tuple[set[str], set[str]]:
-    """Return the names of the current members and of the cleanly stopped nodes. Without a status, all are members."""
+    """Return two sets of node names from a CIB: the current members, and the cleanly stopped nodes.
+
+    If the CIB has no node states, all nodes count as members.
+    """
     nodes = [node for node in root.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
     states = {state.get("id"): state for state in root.iterfind("status/node_state")}
     here = (node for node in nodes if not states or (node.get("id") in states and is_member(states[node.get("id")])))

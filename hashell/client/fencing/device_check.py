@@ -31,7 +31,7 @@ class FenceTest:
 
 
 async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
-    """Test a device with `status` for the node if its agent supports that, otherwise with `monitor`."""
+    """Test a fence device by querying a node's power status, or with `monitor` if `status` is unsupported."""
     found = next((one for one in await fencer.devices() if one.id == device), None)
     if found is None:
         return FenceTest(device, node, False, "it is not registered on this node", known=False)

@@ -87,7 +87,7 @@ class SecretDelivery:
         return {secret: [n for n in nodes if find_ban(cib, secret, n) is None] for secret, nodes in holders.items()}
 
     def _find_origins(self, secret: Secret) -> list[Secret]:
-        """Return the secrets in the old CIB from which a secret in the new CIB can take its value.
+        """Find the existing secrets whose stored value can be copied to a secret that the new CIB requires.
 
         They are matched by nvpair id, which survives renaming a resource.
         """

@@ -49,7 +49,7 @@ class Inventory:
 
     @classmethod
     def take(cls, cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> Inventory:
-        """Read the secrets on all nodes that must have them."""
+        """Build a snapshot of the given secrets' files by reading them from every node that needs them."""
         return cls(cib, nodes, find_holders(cib, nodes, secrets))
 
     def reached(self, secret: Secret) -> list[str]:

@@ -43,7 +43,10 @@ class Nodes:
         return cls(settings, {name: _make_host(name, settings) for name in names if name not in voters}, remotes)
 
     def locate(self, name: str) -> Host:
-        """Return the host of a node. For a remote node, this tries the names under which ssh may know it."""
+        """Return the `Host` through which to run commands on a node.
+
+        For a remote node, this tries the names under which ssh may know it.
+        """
         if name in self.members:
             return self.members[name]
         if self.settings.embedded:

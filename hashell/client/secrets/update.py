@@ -31,7 +31,10 @@ class Update:
                 self.changes.setdefault(node, {})[secret] = Copy.from_value(value)
 
     def apply(self, commit: Callable[[], object]) -> None:
-        """Write the files on all nodes, then change the CIB by calling `commit`. Raises HashellError."""
+        """Write the new secret files on all nodes, then run the callback that commits the CIB change.
+
+        Raises HashellError.
+        """
         hosts = {node: self._before.hosts[node] for node in self.changes}
         by_host = {host.name: self.changes[node] for node, host in hosts.items()}
         map_hosts(hosts.values(), lambda host: write_copies(host, by_host[host.name]))
@@ -39,7 +42,10 @@ class Update:
         commit()
 
     def roll_back(self) -> None:
-        """Restore the former files, and warn about each node where that is not certain."""
+        """Restore the nodes' previous secret files after a failed update, warning wherever that fails.
+
+        If the CIB change may have been committed, the new files stay, with a warning.
+        """
         if self.changes and self._commit_started and self._may_be_committed():
             message = "the CIB change may have been applied, so the nodes keep the new secret"
             self._tell(Warned(message=message, hint="repeat the command, then: resource secret check"))

@@ -93,14 +93,14 @@ class Change:
 
 
 def is_past(version: CibVersion, cib: Element) -> bool:
-    """Return whether a configuration version is not newer than that of the CIB."""
+    """Return whether a recorded version (admin_epoch, epoch) is older than or equal to a CIB's version."""
     return version[:2] <= CibVersion.of(cib)[:2]
 
 
 def change_between(
     old: Element, new: Element, ident: str, when: float, command: str, takes_back: tuple[str, ...] = ()
 ) -> Change:
-    """Return the change from one CIB to another."""
+    """Build an rollback record entry from the CIBs before and after a commit, keeping only their differences."""
     before, after = prune_unchanged(old, new)
     return Change(ident, when, command, CibVersion.of(old), before, after, takes_back)
 
@@ -179,7 +179,7 @@ def _prune_pair(old: Element, new: Element) -> tuple[Element, Element]:
 
 
 def _stub(element: Element) -> Element:
-    """Return an element with only the tag and the id or id-ref."""
+    """Return a placeholder for an unchanged XML element, keeping only its tag and its id or id-ref."""
     if not isinstance(element.tag, str):
         return copy.deepcopy(element)
     return etree.Element(
@@ -219,7 +219,7 @@ def _differences(old: Element | None, new: Element | None) -> Iterator[tuple[Ele
 
 
 def _rank(part: tuple[Element | None, Element | None]) -> int:
-    """Return the sort key of a difference in a summary: resources first, cluster options last."""
+    """Return the sort key that lists changed resources first and cluster options last in a change summary."""
     present = next(side for side in part if side is not None)
     sections = [str(one.tag) for one in (present, *present.iterancestors())]
     return next((rank for rank, name in enumerate(_SECTIONS) if name in sections), len(_SECTIONS))
@@ -237,9 +237,10 @@ def _resources(side: Element) -> dict[str, Element]:
 def _describe_difference(
     old: Element | None, new: Element | None, before: Mapping[str, Element], after: Mapping[str, Element]
 ) -> Iterator[str]:
-    """Yield phrases that describe one difference.
+    """Yield short phrases, such as `web deleted`, that summarize the change to one CIB element.
 
-    before, after: all resources by id, so that a resource that only left a group is not reported as deleted.
+    `before` and `after` index all resources by id, so that a resource that only left a group is not reported as
+    deleted.
     """
     present = new if new is not None else old
     assert present is not None

@@ -14,9 +14,9 @@ Element = etree._Element
 
 
 def find_prior_failures(old: Element, new: Element, status: Element) -> tuple[str, ...]:
-    """Return "resource: reason" for each resource that the change modifies and that was down after a failure.
+    """List the resources that a CIB change modifies and that were already down after a failure.
 
-    status: the CIB at the time of the change.
+    Each entry reads "resource: reason". `status` is the CIB at the time of the change.
     """
     reasons: dict[str, str] = {}
     running: set[str] = set()
@@ -32,7 +32,7 @@ def find_prior_failures(old: Element, new: Element, status: Element) -> tuple[st
 
 
 def _changed_primitives(old: Element, new: Element) -> Iterator[str]:
-    """Yield the primitives of `old` whose top-level resource is changed or deleted in `new`."""
+    """Yield the ids of the primitives whose top-level resource was changed or deleted between two CIBs."""
     later = {each.get("id"): each for each in new.iterfind("configuration/resources/*")}
     for each in old.iterfind("configuration/resources/*"):
         if each.get("id") not in later or not are_elements_equal(each, later[each.get("id")]):

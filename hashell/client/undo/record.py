@@ -93,10 +93,10 @@ class Record:
         takes_back: tuple[str, ...] = (),
         failed: tuple[str, ...] = (),
     ) -> None:
-        """Record a change made by `command`. Never raises; `problem` describes any failure.
+        """Add a committed CIB change to the user's rollback record.
 
-        The steps of one command are merged into one change, which is dropped if they cancel out. failed: the resources
-        that had failed before.
+        The commits of one command are merged into one entry, which is dropped if they cancel out. `failed` lists the
+        resources that had already failed. Never raises; the `problem` attribute describes any failure.
         """
         self.problem, self.has_noted = "", False
         ident, before, after = f"{time.time_ns():x}", old, new
@@ -131,7 +131,10 @@ class Record:
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
-        """Hold the exclusive write lock. Raises OSError, also if the directory belongs to another user."""
+        """Lock the rollback record's directory exclusively for the duration of a `with` block.
+
+        Raises OSError, also if the directory belongs to another user.
+        """
         folder = self.path.parent
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC | os.O_NOFOLLOW)
@@ -176,7 +179,7 @@ class Record:
 
 
 def _try_lock(handle: int) -> bool:
-    """Try to take the lock without blocking, and return whether that succeeded."""
+    """Try to take an exclusive flock on a file descriptor without blocking, and return whether that succeeded."""
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

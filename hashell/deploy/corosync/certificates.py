@@ -16,9 +16,10 @@ _WITHOUT = "--qdevice-tls off needs no certificates"
 
 
 def issue(server: Host, cluster: str) -> bytes:
-    """Generate a key, have the server sign it, and return a PKCS#12 bundle like that of Corosync's tools.
+    """Create the cluster's quorum device key and certificate, signed by the corosync-qnetd server.
 
-    Raises HashellError if the server is unreachable or has no certificate authority.
+    Return a PKCS#12 bundle like that of Corosync's tools. Raises HashellError if the server is unreachable or has no
+    certificate authority.
     """
     # Imported lazily: loading these takes longer than most commands.
     from cryptography import x509

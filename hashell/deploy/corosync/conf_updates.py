@@ -56,9 +56,9 @@ def read_cluster_conf(host: Host) -> CorosyncText | None:
 def validate_for_hosts(
     tell: ProgressCallback, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = ""
 ) -> str:
-    """Return `text` if it is a usable corosync.conf on every host that it names. Raises HashellError.
+    """Check that a new corosync.conf is usable on every host that it names, and return it unchanged.
 
-    hosts: the cluster's hosts. before: the text being replaced.
+    `before` is the text of the file being replaced. Raises HashellError.
     """
     old = set(before.split("\n"))
     new_lines = "\n".join("" if line in old else line for line in text.split("\n"))
@@ -232,9 +232,10 @@ def check_encoding(host: Host, data: bytes) -> None:
 
 
 def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
-    """Raise HashellError if any host's current corosync.conf would fail a start or reload.
+    """Raise HashellError if any host's current corosync.conf would make a start or reload fail.
 
-    known: (node, address) pairs already in use, which may be missing on their host.
+    A host that lacks a configured address causes only a warning if `known` lists that (node, address) pair as already
+    in use.
     """
     for host in hosts:
         try:

@@ -127,7 +127,7 @@ def addresses_in(text: str) -> set[tuple[str, str]]:
 
 
 def hosts_in_conf(text: str, known: Sequence[Host]) -> list[Host]:
-    """Return a host for each node of a corosync.conf, reusing those in `known`."""
+    """Return a `Host` object for each node in a corosync.conf, reusing the given ones where the name matches."""
     by_name = {host.name: host for host in known}
     settings = known[0].settings
     return [
@@ -168,7 +168,7 @@ def _parse_if_inet6(text: str) -> Iterator[ipaddress.IPv6Network]:
 def _missing_addresses(
     conf: Conf, node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
 ) -> Iterator[tuple[str, Diagnostic]]:
-    """Yield each configured address that the node's host does not have, with its diagnostic."""
+    """Yield (address, error) for each of a node's corosync.conf addresses that is unresolvable or not its own."""
     for word in node.addresses:
         try:
             found = {

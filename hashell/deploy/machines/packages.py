@@ -68,9 +68,9 @@ def _matching_entries(text: str, place: str, *, stanzas: bool) -> str:
 
 
 def install_missing(tell: ProgressCallback, hosts: Sequence[Host], program: str) -> None:
-    """Install this host's version of `program` on the hosts that lack it. Raises HashellError.
+    """Install a hashell package, in this host's version, on the hosts that lack it. Raises HashellError.
 
-    `program` is also the package name.
+    A host lacks the package if it has no program of the same name.
     """
     lacking = [
         host for host, there in zip(hosts, map_hosts(hosts, lambda host: _has_program(host, program))) if not there

@@ -64,7 +64,10 @@ def _measure_host(host: Host) -> HostLatency:
 
 
 def choose_token_timeout(machines: Sequence[HostLatency]) -> tuple[int, str]:
-    """Return the token timeout in milliseconds for these hosts, and a message that explains the choice."""
+    """Choose a Corosync token timeout from the hosts' measured scheduling latency.
+
+    Return the timeout in milliseconds and a message that explains the choice.
+    """
     unknown = [machine.name for machine in machines if machine.late < 0]
     worst = max(machines, key=lambda machine: machine.late)
     if unknown:

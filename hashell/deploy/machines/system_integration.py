@@ -85,7 +85,7 @@ def _write_node_unit(host: Host) -> None:
 
 
 def _write_generator(host: Host) -> None:
-    """Install or update the systemd generator of a pip installation. Raises HashellError."""
+    """Write hashell's systemd generator to a host where hashell was installed with pip. Raises HashellError."""
     host.write(Path("/etc/systemd/system-generators", GENERATOR), (_HERE / GENERATOR).read_bytes(), 0o755)
 
 

@@ -32,9 +32,10 @@ def set_maintenance(cib: Cib, turn: RollingMarker) -> None:
 
 
 def _is_free(pair: etree._Element | None) -> bool:
-    """Return whether a rolling operation may overwrite a standby or maintenance setting.
+    """Return whether a rolling upgrade or migration may overwrite a standby or maintenance setting.
 
-    It may if the setting is absent, false, or was made by a rolling operation, which any node may resume.
+    It may unless an administrator enabled the setting. One left by an earlier rolling run is overwritten, because any
+    node may resume that run.
     """
     return pair is None or is_marker_id(pair.get("id", "")) or not is_true(pair.get("value"))
 
@@ -45,12 +46,12 @@ def _rename(pair: etree._Element | None, ident: str) -> None:
 
 
 def end_standby(cib: Cib, name: str) -> None:
-    """Clear a node's standby if a rolling operation set it."""
+    """Take a node out of standby, but only if a rolling upgrade or migration put it there."""
     _delete(cib.node(name))
 
 
 def end_maintenance(cib: Cib) -> None:
-    """Clear maintenance mode if a rolling operation set it."""
+    """End maintenance mode, but only if a rolling upgrade or migration enabled it."""
     options = cib.configuration.find("crm_config")
     if options is not None:
         _delete(options)

@@ -42,7 +42,7 @@ class MonitoredCluster(LocalCluster, Protocol):
 
 
 def wait_healthy(tell: ProgressCallback, cluster: MonitoredCluster, services: Collection[str]) -> None:
-    """Wait until the cluster is healthy and `services` are running. Raises HashellError on timeout."""
+    """Wait until the cluster is healthy and the given resources are running. Raises HashellError on timeout."""
     began, told = time.monotonic(), list[str]()
     while True:
         left, waited = _remaining_problems(cluster, services), time.monotonic() - began

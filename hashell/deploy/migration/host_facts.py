@@ -70,7 +70,7 @@ def _file_test(paths: Sequence[str]) -> str:
 
 
 def parse_facts(name: str, said: str, services: Services) -> Facts:
-    """Parse the output of the inspection script."""
+    """Parse the output of the pre-migration host inspection into software versions and other `Facts`."""
     lines = [line.partition(" ") for line in said.splitlines()]
     facts = {word: rest.strip() for word, _, rest in lines}
 

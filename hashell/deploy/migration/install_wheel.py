@@ -91,7 +91,7 @@ class InstallWheel:
         ]
 
     def prepare(self, host: Host, _tell: ProgressCallback) -> None:
-        """Copy the wheel, back up the running installation, and check dependencies with a pip dry run."""
+        """Prepare a host for an upgrade: copy the wheel to it, back up hashell, and do a pip dry run."""
         path, kept = self._wheel_path(host), shlex.quote(str(self._backup_path(host)))
         host.write(path, self._wheel.read_bytes())
         self._run_checked(

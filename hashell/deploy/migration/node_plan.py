@@ -31,20 +31,26 @@ class NodeOperation(Protocol):
         """Return the cluster stack (hashell or Pacemaker) that the host runs if this operation is rolled back."""
 
     def is_done(self, host: Host) -> bool:
-        """Return whether the node is running with the change applied. Raises HashellError."""
+        """Return whether a host has already been upgraded or migrated and its node is running. Raises HashellError."""
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
-        """Do the preparation that is safe while the node is running. Raises HashellError."""
+        """Prepare a host for its upgrade or migration while its node is still running. Raises HashellError."""
 
     def do(self, host: Host, tell: ProgressCallback) -> None:
-        """Stop, change and start the node. Must be safe to repeat. Raises HashellError."""
+        """Stop a host's node, upgrade or migrate it, and start it again. Raises HashellError.
+
+        Implementations must be safe to repeat.
+        """
 
     def undo(self, host: Host) -> None:
         """Roll back this operation on a host, even if it was only partly applied. Raises HashellError."""
 
 
 def plan(cluster: MonitoredCluster, host: Host, work: NodeOperation, ordered: RollingJob) -> Plan:
-    """Return the plan that changes one node, first moving its resources away unless maintenance mode is used."""
+    """Return the steps that upgrade or migrate one node of a running cluster.
+
+    Its resources are moved away first, unless maintenance mode is used.
+    """
     name, standby = host.name, ordered.standby
     turn = RollingMarker(name, ordered.work, ordered.by)
     come_back = partial(_end_standby, cluster, name)
@@ -64,7 +70,10 @@ def plan(cluster: MonitoredCluster, host: Host, work: NodeOperation, ordered: Ro
 def _drain_node(
     cluster: MonitoredCluster, host: Host, work: NodeOperation, turn: RollingMarker, tell: ProgressCallback
 ) -> None:
-    """Put the node in standby and wait for its resources to move, unless it is stopped or already changed."""
+    """Put a node in standby before its upgrade or migration, and wait for its resources to move away.
+
+    Do nothing if the node is stopped or already done.
+    """
     if stack_control.query_units(host).stack is None or work.is_done(host):
         return
     name = host.name
@@ -87,7 +96,10 @@ def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: Pr
 
 
 def _roll_back(cluster: MonitoredCluster, host: Host, work: NodeOperation) -> None:
-    """Roll back the change and wait for the node to rejoin, unless the node is still untouched."""
+    """Undo a node's failed upgrade or migration, and wait for it to rejoin the cluster.
+
+    Do nothing if a migration failed before it touched the original cluster stack.
+    """
     if work.before(host) is not work.after(host) and stack_control.query_units(host).runs_exclusively(
         work.before(host)
     ):

@@ -10,7 +10,7 @@ from hashell.deploy.migration.stack_control import HASHELL, Stack
 
 
 class Restart:
-    """A node operation that only restarts the node. No rollback exists, so a failed start is retried once."""
+    """The per-node step of a rolling restart. It cannot be rolled back, so a failed start is retried once."""
 
     what = "the installed release is activated"
 
@@ -25,7 +25,7 @@ class Restart:
         return stack is not None and (stack is not HASHELL or runs_installed_release(host))
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
-        """Do nothing; all work happens after the node has stopped."""
+        """Do nothing, because restarting a node needs no preparation."""
 
     def do(self, host: Host, _tell: ProgressCallback) -> None:
         stack_control.stop(host)

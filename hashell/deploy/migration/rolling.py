@@ -31,11 +31,10 @@ def finish_interrupted(
     *,
     alone: bool = False,
 ) -> None:
-    """Finish node changes that were interrupted, whichever host began them. Raises HashellError.
+    """Finish upgrading or migrating any node that an interrupted run, from any host, left half done.
 
-    This must run first: the cluster is unhealthy without that node, which may be the local one.
-
-    alone: the caller already holds the node list lock.
+    This must run first: the cluster is unhealthy without that node, which may be the local one. Set `alone` if the
+    caller already holds the node list lock. Raises HashellError.
     """
     with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         for host in hosts:
@@ -92,7 +91,7 @@ def change_remaining_nodes(
 
 @contextmanager
 def _report_on_failure(tell: ProgressCallback, hosts: Sequence[Host], ordered: RollingJob) -> Iterator[None]:
-    """Report each node's state and how to resume if the block fails or is interrupted."""
+    """Wrap a rolling upgrade or migration so that an error or Ctrl-C reports node states and how to resume."""
     try:
         yield
     except (HashellError, KeyboardInterrupt):
@@ -108,7 +107,7 @@ def _change_node(
     ordered: RollingJob,
     work: NodeOperation,
 ) -> None:
-    """Change one node, saving the state before and after so that the change can be resumed."""
+    """Upgrade or migrate one node, saving progress before and after so that an interrupted run can resume."""
     settings = local_or_first(hosts).settings
     saved_job.write(settings, replace(ordered, turn=host.name))
     execute_plan(plan(cluster, host, work, ordered), tell)
@@ -121,7 +120,7 @@ async def _nodes_marked_standby(cluster: Cluster) -> list[str]:
 
 
 def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
-    """Return a sort key that puts the node with the fewest resources first, to minimize moves."""
+    """Return the sort key that upgrades the nodes with the fewest resources first, to minimize resource moves."""
     return len(cluster.movable(host.name)), host.local
 
 
@@ -165,7 +164,7 @@ async def _is_left_in_maintenance(cluster: Cluster) -> bool:
 
 
 def describe(hosts: Sequence[Host]) -> str:
-    """Return a one-line summary of the stack running on each host."""
+    """Return one line that states for each host whether it runs hashell or Pacemaker, or is down."""
 
     def one(host: Host) -> str:
         with suppress(HashellError):

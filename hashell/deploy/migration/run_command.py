@@ -32,7 +32,7 @@ class RunCommand:
         self._command, self._ident, self._reboot = command, ident, reboot
 
     def after(self, host: Host) -> Stack:
-        """Return the cluster stack to start after the command: the one that is enabled at boot.
+        """Return the cluster stack (hashell or Pacemaker) to start after the upgrade: the one enabled at boot.
 
         `preflight.check_boot_units` has verified that it is the one that was running.
         """
@@ -45,7 +45,7 @@ class RunCommand:
         return bool(ran) and not (self._reboot and ran == boot) and stack_control.query_units(host).stack is not None
 
     def prepare(self, host: Host, tell: ProgressCallback) -> None:
-        """Do nothing; all work happens after the node has stopped."""
+        """Do nothing, because the upgrade command needs no preparation before the node stops."""
 
     def do(self, host: Host, tell: ProgressCallback) -> None:
         stack_control.stop(host)
@@ -74,14 +74,17 @@ class RunCommand:
             _reboot(host, boot)
 
     def undo(self, host: Host) -> None:
-        """Start the node again. The command's effects cannot be rolled back."""
+        """Restart a node after its upgrade command failed. The command's own effects cannot be rolled back."""
         stack_control.start(host, self.before(host))
 
     def _marker_path(self, host: Host) -> str:
         return shlex.quote(str(host.settings.state_dir / "migration" / f"ran-{self._ident}"))
 
     def _read_boot_ids(self, host: Host) -> tuple[str, str]:
-        """Return the boot ID under which the command succeeded ("" if it has not) and the current boot ID."""
+        """Return a host's boot ID from when its upgrade command succeeded ("" if it has not), and its current one.
+
+        Comparing them shows whether the host has rebooted since.
+        """
         said = (
             stack_control.run_serialized(host, f"cat {self._marker_path(host)} 2>/dev/null || echo; cat {_BOOT}")
             .stdout.decode()

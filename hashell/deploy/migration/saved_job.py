@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 
 @dataclass(frozen=True)
 class RollingJob:
-    """A request to change nodes one at a time."""
+    """The saved request for a rolling upgrade or migration, from which an interrupted run can resume."""
 
     work: str  # the target stack, turns.INSTALL or turns.RUN
     nodes: Sequence[str] = ()
@@ -37,7 +37,7 @@ class RollingJob:
 
     @property
     def words(self) -> str:
-        """The hashell command that resumes the operation."""
+        """The hashell command that resumes this rolling upgrade or migration."""
         return rolling_upgrade_markers.command(self.work)
 
 
@@ -46,7 +46,7 @@ def job_directory(settings: NodeSettings) -> Path:
 
 
 def read(settings: NodeSettings) -> RollingJob | None:
-    """Load the unfinished operation, or return None."""
+    """Load the saved state of an unfinished rolling upgrade or migration, or return None if there is none."""
     try:
         values = json.loads(_path(settings).read_text(encoding="utf-8"))
         return RollingJob(**{one.name: values[one.name] for one in fields(RollingJob) if one.name in values})
@@ -55,7 +55,7 @@ def read(settings: NodeSettings) -> RollingJob | None:
 
 
 def write(settings: NodeSettings, order: RollingJob) -> None:
-    """Save the operation. Raises HashellError."""
+    """Save the state of a rolling upgrade or migration, so that it can be resumed. Raises HashellError."""
     try:
         job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(_path(settings), json.dumps(asdict(order), indent=2), mode=0o600)
@@ -93,7 +93,7 @@ def lock_job(settings: NodeSettings) -> Iterator[None]:
 
 
 def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
-    """Back up the CIB before the first node is changed, and return the path. Raises HashellError."""
+    """Back up the CIB before a rolling upgrade or migration, and return the path. Raises HashellError."""
     path = job_directory(settings) / "cib-before.xml"
     try:
         job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)

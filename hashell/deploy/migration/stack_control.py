@@ -43,19 +43,19 @@ def other_than(stack: Stack) -> Stack:
 
 @dataclass(frozen=True)
 class Services:
-    """The systemd state of both stacks' units on one host."""
+    """The state of the hashell, Corosync and Pacemaker systemd units on one host."""
 
     states: Mapping[str, str]  # ActiveState by unit
     at_boot: frozenset[str] = frozenset()
 
     @property
     def stack(self) -> Stack | None:
-        """The stack that is running, starting or stopping, if any."""
+        """The cluster stack (hashell or Pacemaker) that is running, starting or stopping on the host, if any."""
         return next((stack for stack in STACKS.values() if self._is_active(stack.units[-1])), None)
 
     @property
     def starting(self) -> Stack | None:
-        """The stack that is enabled at boot, if any."""
+        """The cluster stack (hashell or Pacemaker) that is enabled at boot on the host, if any."""
         return next((stack for stack in STACKS.values() if self.at_boot.issuperset(stack.units)), None)
 
     def _is_active(self, unit: str) -> bool:
@@ -97,19 +97,20 @@ def parse_units(said: str) -> Services:
 
 
 def stop(host: Host) -> None:
-    """Stop both stacks on `host` and wait for them. Raises HashellError."""
+    """Stop hashell, Pacemaker and Corosync on a host, and wait until they are down. Raises HashellError."""
     _run_parts(host, [_stop_script(stack) for stack in STACKS.values()])
 
 
 def start(host: Host, stack: Stack) -> None:
-    """Start `stack` on `host` and wait for it. Raises HashellError."""
+    """Start a cluster stack (hashell or Pacemaker) on a host, and wait until it is up. Raises HashellError."""
     _run_parts(host, [_start_script(host, stack)])
 
 
 def exchange(host: Host, stack: Stack) -> None:
-    """Stop the current stack, then enable and start `stack`. Raises HashellError.
+    """Switch a host between hashell and Pacemaker: stop the running stack, then enable and start the given one.
 
-    This is one remote command, so that it completes even if the caller dies while the cluster is one vote short.
+    This is one remote command, so that it completes even if the caller dies while the cluster is one vote short. Raises
+    HashellError.
     """
     _run_parts(host, [*map(_stop_script, STACKS.values()), _enable_script(host, stack), _start_script(host, stack)])
 
@@ -128,9 +129,10 @@ def _stop_script(stack: Stack) -> _Part:
 
 
 def _enable_script(host: Host, stack: Stack) -> _Part:
-    """Return the script that disables the other stack and then enables `stack`, so that both are never enabled.
+    """Return a shell script that enables either hashell or Pacemaker at boot, disabling the other first.
 
-    sbd is re-enabled, because enabling links it only to the units that exist at the time.
+    The two are thus never enabled together. sbd is re-enabled, because enabling links it only to the units that exist
+    at the time.
     """
     others = f"{QDEVICE} {' '.join(PACEMAKER.units)}" if stack is HASHELL else " ".join(HASHELL.units)
     return _Part(
@@ -142,7 +144,10 @@ def _enable_script(host: Host, stack: Stack) -> _Part:
 
 
 def _start_script(host: Host, stack: Stack) -> _Part:
-    """Return the script that starts `stack`. It retries, because systemd may refuse right after a unit stops."""
+    """Return a shell script that starts the systemd units of hashell or Pacemaker.
+
+    It retries, because systemd may refuse right after a unit stops.
+    """
     units = _units(host, stack)
     return _Part(
         f"for pause in 1 2 0; do systemctl reset-failed {units} 2>/dev/null; systemctl start {units} 2>&1 && exit 0; "
@@ -177,6 +182,9 @@ def _run_parts(host: Host, parts: Sequence[_Part]) -> None:
 
 
 def run_serialized(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
-    """Run a command on `host` once earlier ones and their children have exited. Raises HashellError."""
+    """Run a shell command on a host under a lock, after earlier migration commands and their children exit.
+
+    Raises HashellError.
+    """
     turn = f"flock -w {seconds:.0f} {_LOCK} sh -c {shlex.quote(command)}"
     return replace(host, seconds=2 * seconds + _SSH_MARGIN_SECONDS).run(turn)

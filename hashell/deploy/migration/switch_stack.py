@@ -10,7 +10,10 @@ from hashell.deploy.migration.stack_control import HASHELL, Stack, other_than
 
 
 class SwitchStack:
-    """A node operation that switches stacks. Both read the same corosync.conf, key and CIB, so nothing is converted."""
+    """The per-node step of a migration between Pacemaker and hashell.
+
+    Both read the same corosync.conf, key and CIB, so nothing is converted.
+    """
 
     def __init__(self, after: Stack) -> None:
         self._after, self._before = after, other_than(after)

@@ -64,14 +64,14 @@ class RemoteCandidate:
 
     @property
     def settings(self) -> Settings:
-        """The daemon settings to write to the host."""
+        """The PCMK_* settings, including credentials and port, to write to the new remote node."""
         wanted = self.credentials.settings(self.found)
         told = wanted.get(PORT) or DEFAULT_PORT
         return wanted if told == self.port else wanted.with_values({PORT: self.port})
 
     @property
     def is_provisioned(self) -> bool:
-        """Whether the host has the right credentials and settings, and its daemon is running and enabled."""
+        """Whether the host is already set up as a remote node: credentials, settings and a running, enabled daemon."""
         same = dict(self.credentials.files_of(self.found)) == dict(self.files)
         at_boot = self.found.at_boot or not self.found.systemd
         return same and self.settings == self.found.settings and self.found.running and at_boot
@@ -127,7 +127,7 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
 
 
 def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, port: str) -> None:
-    """Raise HashellError if the name, or the address and port, are already in use."""
+    """Raise HashellError if a new remote node's name, or its address and port, are already used in the cluster."""
     if known is not None and known.kind is not NodeKind.REMOTE:
         raise failed(f"{name} is a {known.words} already", "choose another name: -n NAME", reason="node-exists")
     if known is None and config.find(name) is not None:
@@ -232,7 +232,7 @@ def _provision_host(adding: RemoteCandidate, tell: ProgressCallback) -> None:
 
 
 def _restore_host(adding: RemoteCandidate) -> None:
-    """Restore the host's previous credentials, settings and service state."""
+    """Roll back `cluster add-remote` on a host by restoring its credentials, settings and service state."""
     credentials.restore_files(adding.host, adding.files)
     if adding.settings != adding.found.settings:
         adding.host.write(remote_host.locate_settings(adding.host), encode_text(adding.found.settings.text))

@@ -27,7 +27,7 @@ _OPERATIONS = "reconnect_interval=60s op monitor interval=10s timeout=30s op sta
 
 
 def statement(name: str, address: str, port: str) -> str:
-    """Return the crm statement that defines the connection resource."""
+    """Return the crm statement that defines a remote node's ocf:pacemaker:remote resource."""
     given = f"server={address}" + (f" port={port}" if port != DEFAULT_PORT else "")
     return f"primitive {name} ocf:pacemaker:remote params {given} {_OPERATIONS} op stop interval=0s timeout=60s"
 
@@ -55,7 +55,7 @@ def _failure_query(name: str) -> Callable[[Cluster], Coroutine[Any, Any, str]]:
 
 
 def last_failure_reason(cib: etree._Element, name: str) -> str:
-    """Return the reason for the last connection failure, or ""."""
+    """Return the reason why a remote node's connection resource last failed, or ""."""
     tries = [
         entry
         for resource in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
@@ -68,9 +68,10 @@ def last_failure_reason(cib: etree._Element, name: str) -> str:
 
 
 def stop(running: LocalCluster, name: str, *, came: bool = True) -> None:
-    """Stop the connection resource, which first moves or stops the node's resources. Raises HashellError.
+    """Disconnect a remote node by stopping its connection resource. Raises HashellError.
 
-    came: the node may have been online. If it never was, UNCLEAN is acceptable, because nothing can be running on it.
+    The cluster first moves or stops the node's resources. Pass `came=False` if the node was never online: UNCLEAN is
+    then acceptable, because nothing can be running on it.
     """
     running.ask(lambda cluster: cluster.change(lambda cib: set_target_role(cib, name, "Stopped")))
     running.settle()

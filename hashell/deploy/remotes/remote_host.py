@@ -71,7 +71,7 @@ def inspect_host(host: Host) -> RemoteHost:
 
 
 def parse_inspection(said: list[list[str]], settings: str) -> RemoteHost:
-    """Parse the output of the inspection script."""
+    """Parse the output of the script that inspects a host's Pacemaker Remote daemon and TCP ports."""
     facts = {words[0]: words[1] for words in said if len(words) == 2}
     running = [words[1] for words in said if words[0] == "runs"]
     enabled = [words[1] for words in said if words[0] == "enabled"]
@@ -160,7 +160,10 @@ def restore_service(host: Host, machine: RemoteHost) -> None:
 
 
 def _terminate_daemon(host: Host, machine: RemoteHost) -> None:
-    """Terminate the daemon by name, for hosts without systemd. It exits at once if no cluster is connected."""
+    """Stop the Pacemaker Remote daemon with pkill, on a host without systemd.
+
+    The daemon exits at once if no cluster is connected.
+    """
     name = machine.program[:15]
     host.run(f"pkill -x {name}; for i in $(seq 100); do pgrep -x {name} >/dev/null || break; sleep 0.1; done")
 

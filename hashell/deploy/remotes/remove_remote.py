@@ -51,7 +51,10 @@ def host_of(node: RemoteNode) -> Host:
 
 
 def inspect_if_reachable(node: RemoteNode, host: Host, *, force: bool) -> RemoteHost | None:
-    """Inspect the node's host. If it is unreachable, return None with `force` and raise HashellError otherwise."""
+    """Read the daemon state and settings on the host of a remote node that is being removed.
+
+    Raises HashellError if the host is unreachable, or returns None then if the removal is forced.
+    """
     try:
         return remote_host.inspect_host(host)
     except HashellError as error:
@@ -65,7 +68,7 @@ def inspect_if_reachable(node: RemoteNode, host: Host, *, force: bool) -> Remote
 
 
 def check_absent(running: LocalCluster, node: RemoteNode, services: Sequence[str]) -> None:
-    """Raise HashellError if `services` could stay active on a remote node that is unreachable over ssh.
+    """Raise HashellError if removing a remote node that is unreachable over ssh could leave resources running.
 
     Removal is safe if the cluster can still connect to stop them, or can fence the node.
     """

@@ -62,9 +62,10 @@ def release(running: LocalCluster, held: Sequence[str]) -> None:
 
 
 def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
-    """Create or update the fence_sbd device for `disks`, and raise stonith-timeout if it is too short.
+    """Create or update the fence_sbd resource for the given disks, and increase stonith-timeout if too short.
 
-    ring: seconds needed to exclude a lost node. race: the maximum random fencing delay, in seconds.
+    `ring` is the time that Corosync needs to exclude a lost node, and `race` the maximum random fencing delay, both in
+    seconds.
     """
     devices = ",".join(disks)
     existing = [e.get("id", "") for e in fencing_devices(running.ask(lambda cluster: cluster.cib()))]

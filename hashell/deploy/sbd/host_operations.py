@@ -189,7 +189,7 @@ def restore(host: Host, path: str, data: bytes) -> None:
 
 
 def free_slots(host: Host, path: str, names: Sequence[str]) -> None:
-    """Free the slots of permanently removed nodes by zeroing each slot sector and the mailbox after it.
+    """Free the SBD disk slots of permanently removed nodes by zeroing their slot and mailbox sectors.
 
     See docs/reference/sbd.md 1.2.
     """

@@ -63,7 +63,10 @@ def step(running: LocalCluster, hosts: Sequence[Host], setup: Setup) -> Step:
 
 
 def _apply_setup(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], setup: Setup) -> None:
-    """Apply `setup` on all nodes and in the CIB. Raises HashellError after restoring the previous state."""
+    """Apply an SBD configuration on all nodes and in the CIB.
+
+    On failure, restores the previous state and raises HashellError.
+    """
     before = {host.name: host_operations.read_config(host) for host in hosts}
     saved = {path: host_operations.save(hosts[0], path) for path in setup.fresh}
     race = _fence_race_delay(hosts)
@@ -98,7 +101,7 @@ def _apply_setup(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[
 
 
 def _restart_sbd(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
-    """Install the settings, initialize new disks, and restart sbd on the running nodes."""
+    """Write the SBD settings to all hosts, initialize new disks, and restart sbd on the running nodes."""
     for host in hosts:
         if host.name in setup.drivers:
             host_operations.load_driver(host, setup.drivers[host.name])
@@ -126,7 +129,10 @@ def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None
 
 
 def settings_with_delay(setup: Setup, seconds: int) -> str:
-    """Return the settings text with a start delay (0 for none) and the watchdog timeout that Pacemaker reads."""
+    """Return the text of sbd's settings file with SBD_DELAY_START and SBD_WATCHDOG_TIMEOUT filled in.
+
+    A delay of 0 disables it. The watchdog timeout is set because Pacemaker reads it from this file.
+    """
     variables = Variables(setup.settings)
     variables.set("SBD_DELAY_START", str(seconds) if seconds else "no")
     variables.set("SBD_WATCHDOG_TIMEOUT", str(setup.timeouts.watchdog))

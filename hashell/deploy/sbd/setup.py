@@ -233,7 +233,10 @@ def current_setup(hosts: Sequence[Host]) -> Setup:
 def with_values(
     tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, values: Mapping[str, str], *, force: bool
 ) -> Setup:
-    """Return `setup` with the `sbd configure` values applied: timeouts, watchdog, crash dump. Raises HashellError."""
+    """Return a copy of the SBD configuration with the arguments of `sbd configure` applied.
+
+    They set timeouts, the watchdog and crash dumps. Raises HashellError.
+    """
     if WATCHDOG_DEVICE in values:
         setup = with_watchdog(hosts, setup, values[WATCHDOG_DEVICE])
     names = [name for name in TIMEOUTS if f"{name}-timeout" in values]
@@ -246,9 +249,9 @@ def with_values(
 def with_timeouts(
     tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, seconds: Mapping[str, int], *, force: bool
 ) -> Setup:
-    """Return `setup` with changed timeouts, which reinitializes all disks. Raises HashellError.
+    """Return a copy of the SBD configuration with new timeouts and all disks marked for reinitialization.
 
-    force: accept unsafe timeouts, and disks that other nodes use.
+    Raises HashellError. `force` accepts unsafe timeouts, and disks that other nodes use.
     """
     timeouts = setup.timeouts.changed(seconds)
     if (fault := timeouts.fault()) and not force:
@@ -276,7 +279,7 @@ def with_timeouts(
 
 
 def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, added: Sequence[str]) -> Setup:
-    """Return `setup` with disks added. Raises HashellError for an unusable disk."""
+    """Return a copy of the SBD configuration with disks added. Raises HashellError for an unusable disk."""
     known = {_number(hosts[0], path): path for path in setup.devices}
     for path in added:
         if twice := known.get(host_operations.inspect_disk(hosts[0], path).number):
@@ -304,7 +307,10 @@ def _number(host: Host, path: str) -> str:
 
 
 def without_disks(tell: ProgressCallback, setup: Setup, removed: Sequence[str]) -> Setup:
-    """Return `setup` with disks removed. Raises HashellError."""
+    """Return a copy of the SBD configuration without the given disks.
+
+    Raises HashellError if one of them is not in use, or if no disk would remain.
+    """
     if unknown := [path for path in removed if path not in setup.devices]:
         raise failed(
             f"sbd does not use {unknown[0]}", f"it uses {' '.join(setup.devices)}", reason="sbd-not-configured"

@@ -78,7 +78,10 @@ def _node(host: Host, question: str) -> Node:
 
 
 def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
-    """Inspect a disk, or return None if it is missing. Problems are appended to `lost`."""
+    """Inspect an SBD disk on a host, or return None if it is missing.
+
+    A warning for a missing or uninitialized disk is appended to the caller's list.
+    """
     try:
         disk = host_operations.inspect_disk(host, path)
     except HashellError as error:

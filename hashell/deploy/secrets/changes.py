@@ -57,7 +57,7 @@ class ClusterSecrets:
         self._force = force
 
     def inspect(self, cib: Element, secrets: Collection[Secret]) -> Inventory:
-        """Read the secrets on all nodes that must have them."""
+        """Return a snapshot of the given secrets' files, read from every node that needs them."""
         return Inventory.take(cib, Nodes.find(cib, self._settings), secrets)
 
     def store(self, parameter: Parameter, value: str, seen: Element) -> Inventory:
@@ -133,7 +133,7 @@ class ClusterSecrets:
                 self._delete_files(inventory)
 
     def sync(self, parameter: Parameter | None = None, source: str = "") -> None:
-        """Copy one or all secrets to the nodes that lack the current value, and allow the resources there again.
+        """Copy one or all secrets to the nodes that lack the current value, and lift the related resource bans.
 
         Everything that can be repaired is repaired before an error is raised for the rest.
         """
@@ -278,7 +278,10 @@ def refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) ->
 
 
 def choose_shared_value(inventory: Inventory) -> str:
-    """Return the value that all inspected secrets share. Raises HashellError if they differ."""
+    """Return the common value of a secret parameter that several primitives use.
+
+    Raises HashellError if their stored values differ.
+    """
     values = {inventory.choose_value(secret) for secret in inventory.holders}
     if len(values) > 1:
         raise failed(

@@ -31,9 +31,9 @@ class Parameter:
 
     @property
     def secret(self) -> Secret:
-        """The identifier of the secret with this resource id and parameter name.
+        """The `Secret` key (resource id and parameter name) for this resource parameter.
 
-        Agents read only the secrets of primitives.
+        Agents read a secret only if its resource is a primitive.
         """
         return Secret(self.owner, self.name)
 

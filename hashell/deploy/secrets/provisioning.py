@@ -35,7 +35,7 @@ def fetch_cib(member: Host) -> etree._Element:
 def plan_provisioning(
     cib: etree._Element, secrets: Collection[Secret], members: Collection[Host], target: Host
 ) -> list[Step]:
-    """Return the step that copies secrets from the members to `target`, or no step if there are no secrets."""
+    """Return the setup step that copies the CIB secrets to a new node, or no step if there are no secrets."""
     former: dict[Secret, Copy] = {}
 
     def copy(tell: ProgressCallback) -> None:

@@ -40,7 +40,7 @@ _INTERFACE_AGENT_PREFIX = "iface-"
 
 
 def get_listen_parameter(kind: str) -> str:
-    """Return the agent's listen address parameter if it binds to loopback by default, else ''."""
+    """Return the name of an agent's listen address parameter if that defaults to loopback, else ''."""
     return _ADDRESS_PARAMETERS[kind] if kind in _DEFAULT_ADDRESSES else ""
 
 
@@ -132,7 +132,8 @@ def _cloned_server_warning(server: Element, name: str, address: str, parameter: 
 def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> CheckWarning:
     """Return the warning for a server that listens on one virtual IP but is colocated with another.
 
-    name: the virtual IP it listens on. near: the colocated one. pair: the name=value setting that corrects it.
+    `name` is the virtual IP it listens on, `near` the colocated one, and `pair` the name=value setting that corrects
+    it.
     """
     message = f"the resource listens on the address of {name}, but is colocated with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")
@@ -239,14 +240,20 @@ def _address(word: str) -> str:
 
 
 def may_have_unknown_interfaces(config: Cib) -> bool:
-    """Return whether unknown network interfaces may exist: a resource creates one, or there are remote nodes."""
+    """Return whether the cluster may have network interfaces that validation cannot see.
+
+    That is the case if a resource creates an interface, or if there are remote nodes.
+    """
     return any(remote_nodes(config.configuration)) or any(
         _agent_type(config, e).startswith(_INTERFACE_AGENT_PREFIX) for e in config.query.primitives()
     )
 
 
 def check_subnets(config: Configuration, elements: list[Element]) -> Iterator[NoNetwork]:
-    """Warn about virtual IPs that are outside every node's subnets, unless unknown interfaces may exist."""
+    """Warn about virtual IPs that are outside every node's subnets.
+
+    The check is skipped if a resource or remote node may provide further network interfaces.
+    """
     found = [e for e in elements if _agent_type(config, e) in _IP_AGENTS and not _value(config, e, "nic")]
     if not found or may_have_unknown_interfaces(config):
         return

@@ -33,7 +33,7 @@ _HEALTH = "#health"  # prefix of all node health attributes
 
 @dataclass(frozen=True, slots=True)
 class RuleProblem:
-    """An error in a rule. `word` is the invalid attribute name or value."""
+    """A misspelt built-in node attribute in a rule, or an impossible value for one. `word` is the bad text."""
 
     word: str
     text: str
@@ -41,9 +41,9 @@ class RuleProblem:
 
 
 def find_rule_errors(element: Any, others: Collection[str] = ()) -> Iterator[RuleProblem]:
-    """Yield an error for each misspelt built-in attribute, or impossible value of one, in an object's rules.
+    """Yield an error for each misspelt built-in node attribute or impossible value in an object's rules.
 
-    others: attributes that are set on some node, and so are valid even if they start with `#`.
+    `others` names the attributes that are set on some node, and so are valid even if they start with `#`.
     """
     for expression in element.iter("expression"):
         name, value = expression.get("attribute") or "", expression.get("value")

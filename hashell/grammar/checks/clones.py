@@ -25,7 +25,7 @@ _LOCAL = ("ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat")
 
 
 def check_unsafe_clones(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
-    """Yield an error if a checked object is part of a clone of a virtual IP or a local file system."""
+    """Yield an error for each cloned virtual IP or cloned local file system among the objects being validated."""
     asked = {each.get("id", "") for each in elements}
     for primitive in config.section("resources").iter("primitive"):
         clone = next(primitive.iterancestors(*_CLONES), None)

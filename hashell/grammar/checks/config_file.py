@@ -189,7 +189,7 @@ def _report_unknown_name(
 
 
 def _word_of(statement: Statement, text: str) -> Word | None:
-    """Find the word of a statement that a diagnostic about `text` should point at, or return None.
+    """Return the word of a crm statement that contains an offending text, or None, to locate an error.
 
     The text may be the whole word, or its name, value or a list item.
     """
@@ -212,7 +212,10 @@ def _word_of(statement: Statement, text: str) -> Word | None:
 def _add_location(
     finding: Diagnostic, places: dict[tuple[bool, str], Statement], config: Configuration
 ) -> Diagnostic | None:
-    """Attach a file position to a diagnostic, or return None if it only makes sense for a whole cluster."""
+    """Add the position in the configuration file to a validation error or warning.
+
+    Returns None if the diagnostic applies only to a whole cluster, not to a single file.
+    """
     if not isinstance(finding, CheckError):
         return _locate_id_error(finding, places.values())
     if not finding.owner:
@@ -239,7 +242,7 @@ def _add_location(
 def _make_finding(
     kind: type[FileFinding], statement: Statement, word: Word | None, message: str, hint: str
 ) -> FileFinding:
-    """Create a diagnostic that points at `word`, or at the statement if `word` is None."""
+    """Create a configuration file diagnostic, located at the offending word or else at its statement."""
     return kind(
         place=word.place if word else statement.place,
         source=word.source if word else statement.source,
@@ -263,7 +266,7 @@ def _statement_of(owner: str, places: dict[tuple[bool, str], Statement], config:
 
 
 def _locate_id_error(finding: Diagnostic, statements: Collection[Statement]) -> Diagnostic:
-    """Locate an invalid or duplicate id error at the last statement that contains the id."""
+    """Add a file position to an error about an invalid or duplicate id: the last statement that uses the id."""
     if isinstance(finding, BadId | DuplicateId):
         for statement in reversed(list(statements)):
             if (word := _word_of(statement, finding.ident)) is not None:

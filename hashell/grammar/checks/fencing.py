@@ -59,9 +59,10 @@ def check_host_lists(config: Configuration, elements: list[Element]) -> Iterator
 
 
 def check_target_spelling(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about fencing targets that resemble the name of a node that no device lists.
+    """Warn about likely misspelt node names in the host lists of fence devices.
 
-    Other unknown names are accepted, because those nodes may be added later.
+    An unknown name is reported if it resembles a node that no device covers. Others are accepted, because those nodes
+    may be added later.
     """
     hosts = {device.id: _hosts(device) for device in find_fence_devices(config.query)}
     changed = [name for element in elements if hosts.get(name := object_id(element))]
@@ -82,7 +83,7 @@ def _hosts(device: FenceDevice) -> list[str]:
 
 
 def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[FenceDevice, AgentInfo]]:
-    """Yield the fence devices among the elements whose agent is known, each with its metadata."""
+    """Yield each fence device being validated with its agent's metadata, skipping unknown agents."""
     names = {object_id(element) for element in elements}
     for device in find_fence_devices(config.query):
         info = config.agents.info("stonith", "", device.agent) if device.id in names else None

@@ -27,7 +27,10 @@ _MAX_CYCLES = 20
 
 
 class _Event(NamedTuple):
-    """A vertex of the ordering graph: an action's start or end, or the point between a constraint's steps."""
+    """A vertex in the graph that is used to detect cycles in order constraints.
+
+    It stands for the start or end of a resource action, or the point between two steps of a constraint.
+    """
 
     owner: str
     action: str
@@ -42,7 +45,7 @@ class _Stage(NamedTuple):
 
 
 def find_order_cycles(cib: Cib, elements: list[Element]) -> Iterator[OrderCycle]:
-    """Yield an error for each ordering cycle that involves one of the elements."""
+    """Yield an error for each cycle of order constraints that involves an object being validated."""
     orders = sorted(cib.configuration.iterfind("constraints/rsc_order"), key=lambda order: order.get("id", ""))
     if not orders or not elements:
         return
@@ -107,7 +110,7 @@ class _OrderGraph:
         return [each for each in self._members.get(name, [name]) if each in self._resources]
 
     def find_parents(self, name: str) -> list[str]:
-        """Return the ids of the resources that contain this one."""
+        """Return the ids of the group, clone or bundle that enclose a resource, innermost first."""
         return [parent.get("id", "") for parent in self._resources[name].iterancestors(*RESOURCES)]
 
     def read_stages(self, order: Element) -> Iterator[_Stage]:
@@ -125,7 +128,10 @@ class _OrderGraph:
                 yield from (_Stage([name], action) for name in names)
 
     def add_order(self, order: Element, stages: list[_Stage]) -> None:
-        """Add a constraint, its inverse if it is symmetrical, and the implicit orderings of its resources."""
+        """Add an order constraint to the cycle detection graph.
+
+        The implicit orderings of its resources are added too, and so is the reverse order if it is symmetrical.
+        """
         for top in (Cib.top_of(self._resources[name]) for stage in stages for name in stage.resources):
             if top not in self._added:
                 self._added.add(top)

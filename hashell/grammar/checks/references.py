@@ -36,9 +36,9 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
 
 
 def _find_copied(cib: Cib, resource: Element) -> set[Element]:
-    """Return the elements within which the scheduler can resolve a cloned or templated resource's id-refs.
+    """Return the XML elements that the scheduler copies when it reads a cloned or templated resource.
 
-    The scheduler works on a separate copy of these elements. The set is empty for a resource that it reads in place.
+    The resource's `id-ref` attributes resolve only within these elements. The set is empty for any other resource.
     """
     if resource.tag == "template":
         return {resource}

@@ -75,12 +75,12 @@ _INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-
 
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
-    """Return the errors and warnings for the given objects, plus those of the cluster-wide checks."""
+    """Validate the given configuration objects and the cluster as a whole; return the errors and warnings."""
     return [*check_objects(config, elements), *_check_unique_parameters(config), *check_fencing_available(config)]
 
 
 def check_objects(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
-    """Return the errors and warnings for the given objects, without the cluster-wide checks."""
+    """Validate only the given configuration objects, and return the errors and warnings."""
     found: list[Diagnostic] = []
     list_nodes = cache(config.node_names)
     for element in elements:
@@ -126,7 +126,10 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
 
 
 def check_value_types(config: Configuration, element: Element) -> Iterator[Diagnostic]:
-    """Yield diagnostics for values that the cluster or agent cannot parse, except those that the schema rejects."""
+    """Yield a diagnostic for each value in a configuration object that the cluster or agent cannot parse.
+
+    Values that schema validation already rejects are skipped.
+    """
     faults = [f for f in find_invalid_attributes(element) if not f.refused]
     faults += find_invalid_defaults(element, keyword_of(element))
     if element.tag in ("primitive", "template"):

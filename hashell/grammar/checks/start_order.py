@@ -15,7 +15,7 @@ def ids_with_ancestors(element: etree._Element) -> set[str]:
 
 
 def starts_before(one: etree._Element, other: etree._Element, links: Iterable[Link]) -> bool:
-    """Return whether `one` always starts before `other`."""
+    """Return whether a group or order constraints make the first resource start before the second."""
     group = one.getparent()
     if group is not None and group.tag == "group" and group is other.getparent():
         return group.index(one) < group.index(other)

@@ -50,8 +50,8 @@ META: Mapping[str, ValueType] = {
 class InvalidSetting:
     """A setting whose value has the wrong type, with a hint for the user.
 
-    subject: the name with its context, for messages. sure: the value certainly does not work. refused: the schema
-    rejects it too.
+    `subject` names the setting in messages. `sure` is true if the value certainly does not work, and `refused` if the
+    CIB schema rejects it too.
     """
 
     name: str

@@ -39,15 +39,15 @@ _PAIR = re.compile(r'(\w+)=("[^"]*"|\S*)')
 
 
 def part_of(head: str, number: int) -> str:
-    """Return the key prefix for a rule's nth condition (from 1) in a constraint's field dictionary.
+    """Return the prefix of the form field names for one condition of a rule, such as `if2` for the second.
 
-    head: the key prefix of the rule.
+    `head` is the rule's own prefix, which is prepended.
     """
     return f"{head}if{number}"
 
 
 def parts_in(values: Values, head: str) -> Iterator[str]:
-    """Yield the key prefix of each of a rule's conditions in a constraint's field dictionary."""
+    """Yield the form field prefix (`if1`, `if2`, …) of each condition in a constraint's rule."""
     number = 1
     while key(part_of(head, number), "attribute") in values:
         yield part_of(head, number)
@@ -58,7 +58,7 @@ def parts_in(values: Values, head: str) -> Iterator[str]:
 
 
 def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
-    """Return a rule's conditions as named fields."""
+    """Flatten the XML of a rule into a dictionary with each condition's attribute, operator and value."""
     found = {f"{head}join": rule.get("boolean-op") or "and"}
     for number, element in enumerate(rule.iterchildren("*"), start=1):
         attribute, test, value = _condition(element)

@@ -82,7 +82,7 @@ def sentence(element: etree._Element) -> str:
 
 
 def pieces_of(values: Values) -> list[Piece]:
-    """Return a constraint's sentence as fragments, each linked to the field that it shows."""
+    """Describe a constraint in English, as sentence fragments that each name the form field they display."""
     pieces = list(_MAKERS[values["keyword"]](values))
     return [*pieces, Piece(f"({values['also']})")] if values.get("also") else pieces
 
@@ -143,7 +143,7 @@ def _describe_score(points: str) -> str:
 
 
 def parts_of(values: Values) -> list[str]:
-    """Return the key prefix ("1", "2", …) of each resource or resource set in a constraint's field dictionary."""
+    """Return the numbers ("1", "2", …) that prefix the form fields of a constraint's resources or sets."""
     found: list[str] = []
     while key(str(len(found) + 1), "resources") in values:
         found.append(str(len(found) + 1))
@@ -157,7 +157,7 @@ def names_in(values: Values, part: str) -> list[str]:
 def _describe_set(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
     """Yield the fragments of English text that describe one resource set of a constraint.
 
-    `role` selects whether the set's role is phrased with "when" or "where".
+    `role` is the word that introduces the set's role in the sentence: "when" or "where".
     """
     names, how = names_in(values, part), values.get(key(part, "how"), "")
     yield Piece(join_with_and(names), key(part, "resources"))
@@ -214,7 +214,10 @@ def _order(values: Values) -> Iterator[Piece]:
 
 
 def then_action(values: Values) -> str:
-    """Return an order's then-action. It defaults to the first-action in the two-resource form, else to start."""
+    """Return the effective `then-action` of an order constraint.
+
+    It defaults to `first-action` in the two-resource form, and otherwise to start.
+    """
     usual = values.get("1.action") if is_pair(values) and not values.get("sets") else ""
     return values.get("2.action") or usual or "start"
 

@@ -42,7 +42,7 @@ _SIDES = {
 
 
 def read_constraint_fields(element: Element, query: CibQuery | None = None) -> dict[str, str]:
-    """Return a constraint's settings as named fields."""
+    """Flatten a constraint's XML into a dictionary of strings, for English descriptions and edit forms."""
     values = {"keyword": keyword_of(element), "id": element.get("id") or ""}
     # Without a query, references stay as written, so that editing a constraint keeps them.
     sets = element.findall("resource_set") if query is None else query.children(element, "resource_set")
@@ -95,7 +95,7 @@ def score_of(values: Values, head: str = "") -> str:
 
 
 def clause_prefixes(values: Values) -> list[str]:
-    """Return the key prefix of each node preference or rule in a location constraint's field dictionary."""
+    """Return the prefix of the form field names for each node preference or rule of a location constraint."""
     found = [""]
     while f"rule{len(found) + 1}.relation" in values:
         found.append(f"rule{len(found) + 1}.")
@@ -151,7 +151,7 @@ def _read_resources(element: Element, sets: list[Element]) -> dict[str, str]:
 
 
 def _read_set_mode(resource_set: Element) -> str:
-    """Return a set's mode, derived from `sequential` and `require-all`; '' is the default sequential set."""
+    """Combine a resource set's `sequential` and `require-all` options into one keyword; '' for the defaults."""
     sequential = boolean(resource_set.get("sequential")) is not False
     if boolean(resource_set.get("require-all")) is False:
         return "one-in-turn" if sequential else "one"
@@ -159,7 +159,7 @@ def _read_set_mode(resource_set: Element) -> str:
 
 
 def _read_remaining(element: Element) -> str:
-    """Return, as text, the attributes and child tags of a constraint that no other field covers."""
+    """Return, as text, the attributes and child tags of a constraint that have no field in the edit form."""
     known = ["id", *_KNOWN[element.tag]]
     for side, qualifier in _SIDES.get(element.tag, ()):
         known += [side, f"{side}-{qualifier}", f"{side}-instance"]

@@ -14,7 +14,10 @@ _BRACKETS = {"any": ("(", ")"), "one": ("[", "]"), "one-in-turn": ("[", "sequent
 
 
 def render_constraint(values: Values, referenced: Collection[str] = ()) -> str:
-    """Render constraint fields as a one-line statement. referenced: ids of rules whose `$id` must be included."""
+    """Render a constraint, given as a dictionary of its settings, as a one-line crm statement.
+
+    `referenced` holds the ids of the rules whose `$id` must be printed.
+    """
     keyword = values["keyword"]
     words = [keyword, values.get("id", ""), *_WRITERS[keyword](values, referenced)]
     return " ".join(word for word in words if word)

@@ -30,10 +30,10 @@ _SEPARATE = ("any", "one")
 
 @dataclass(frozen=True)
 class Link:
-    """An order or colocation dependency between two resources.
+    """An order or colocation dependency of the resource `then` on the resource `first`.
 
-    The resource `then` depends on `first`. relation: after, with or apart. promoted: it refers to the promoted role of
-    `first`. firm: it is mandatory.
+    `relation` is "after", "with" or "apart". `promoted` is true if it refers to the promoted role of `first`, and
+    `firm` if it is mandatory.
     """
 
     id: str
@@ -48,7 +48,7 @@ class Link:
 class Note:
     """The effect of a location or ticket constraint on one resource.
 
-    where: the node, rule or ticket. against: the score is negative.
+    `where` names the node, rule or ticket. `against` is true if the score is negative.
     """
 
     id: str
@@ -59,7 +59,7 @@ class Note:
 
 
 def links_in(configuration: etree._Element) -> tuple[list[Link], list[Note]]:
-    """Return the dependencies and placement notes of all constraints in a configuration."""
+    """Return a configuration's order and colocation dependencies, and its location and ticket restrictions."""
     links: list[Link] = []
     notes: list[Note] = []
     query = CibQuery(configuration)
@@ -101,7 +101,7 @@ def _link(values: Values, part: str, first: str, then: str) -> Link:
 
 
 def notes_of(values: Values) -> Iterator[Note]:
-    """Yield a note for each resource in a location or ticket constraint."""
+    """Yield the effect that a location or ticket constraint has on each resource that it names."""
     if values["keyword"] == "rsc_ticket":
         for part in parts_of(values):
             for name in names_in(values, part):

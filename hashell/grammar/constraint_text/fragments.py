@@ -1,4 +1,4 @@
-"""Sentence fragments: fixed words and the field values between them."""
+"""The fragments from which a constraint's English description is built: fixed words and editable values."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Piece(NamedTuple):
 
 
 def join_pieces(pieces: Iterable[Piece]) -> str:
-    """Join fragments into a sentence, omitting those that state defaults."""
+    """Join the fragments of a constraint's English description into a sentence, omitting default settings."""
     text = ""
     for piece in pieces:
         if piece.text and not piece.usual:
@@ -30,7 +30,7 @@ def join_pieces(pieces: Iterable[Piece]) -> str:
 
 
 def key(part: str, name: str) -> str:
-    """Return the field name `PART.NAME`, or `NAME` if `part` is empty."""
+    """Return the name of a constraint form field: `PART.NAME`, or just `NAME` without a prefix."""
     return f"{part}.{name}" if part else name
 
 

@@ -69,9 +69,10 @@ def creation_rank(statement: Statement) -> int:
 def apply_statements(
     config: Configuration, statements: Iterable[Statement], mode: Mode, previous: Element | None = None
 ) -> None:
-    """Apply the statements atomically, and record side effects in `config.notes`. Raises HashellError.
+    """Apply parsed crm statements to a configuration atomically. Raises HashellError.
 
-    previous: the CIB being replaced, used to resolve references to its attribute sets.
+    Side effects are reported in `config.notes`. `previous` is the CIB being replaced, used to resolve references to its
+    attribute sets.
     """
     with config.attempt():
         _Applier(config, mode, previous).apply(statements)
@@ -98,9 +99,9 @@ class _Applier:
 
     @cached_property
     def _constrained(self) -> set[str]:
-        """The cached resource ids that appear in constraints.
+        """The ids of all resources that appear in a constraint.
 
-        It avoids searching all constraints for most new groups and clones.
+        They are cached, so that most new groups and clones need no search of the constraints.
         """
         constraints = self.config.section("constraints").iterchildren(*CONSTRAINTS)
         return {name for constraint in constraints for name in list_references(constraint)}
@@ -322,7 +323,7 @@ class _Applier:
         return SECTIONS[keyword_of(old)][1] == SECTIONS[keyword][1]
 
     def _find_redefined_containers(self, statements: list[Statement]) -> Iterator[Element]:
-        """Yield the existing containers whose member list the statements change."""
+        """Yield the existing groups, clones and bundles whose members the given crm statements would change."""
         containers = [each for each in statements if each.keyword in ("group", "clone", "ms", "bundle")]
         there = self.config.by_name() if containers else {}
         for statement in containers:
@@ -363,7 +364,10 @@ class _Applier:
             substitute(ref, child)
 
     def _redirect(self, container: Element) -> None:
-        """Point constraints on a new container's members at the container, and drop resulting self-references."""
+        """Make constraints on the members of a new group, clone or bundle refer to that parent instead.
+
+        A constraint that would then relate the parent only to itself is deleted.
+        """
         name = container.get("id", "")
         members = [c.get("id", "") for c in container if c.tag in ("primitive", "group")]
         if self._constrained.isdisjoint(members):
@@ -417,7 +421,10 @@ class _Applier:
     # -- references ----------------------------------------------------------------------------------------
 
     def _resolve_references(self, made: list[Element]) -> None:
-        """Point each `$id-ref=OBJECT` at that object's attribute set. Raises HashellError if it is dangling."""
+        """Resolve each `id-ref` that names a configuration object to the id of that object's attribute set.
+
+        Raises HashellError if the target does not exist.
+        """
         for top in made:
             for element in top.iter(etree.Element):
                 ref = element.get("id-ref")

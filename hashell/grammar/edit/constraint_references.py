@@ -22,7 +22,7 @@ def list_references(constraint: Element) -> list[str]:
 
 
 def replace_references(constraint: Element, old: str, new: str) -> bool:
-    """Replace a constraint's references to `old` with `new`, and return whether there were any."""
+    """Replace one resource id with another in a constraint, and return whether anything changed."""
     changed = False
     for name in REFERENCES:
         if constraint.get(name) == old:
@@ -51,7 +51,7 @@ def merge_references(constraint: Element, name: str) -> bool:
 
 
 def remove_references(constraint: Element, name: str) -> bool:
-    """Remove `name` from the constraint's sets, and return whether the constraint still has an effect without it."""
+    """Remove a resource from a constraint's sets; return whether the constraint has an effect without it."""
     if any(constraint.get(attribute) == name for attribute in REFERENCES):
         return False
     refs = _find_references(constraint, name)
@@ -84,7 +84,7 @@ def _is_any_of(holder: Element) -> bool:
 
 
 def _find_redundant(constraint: Element, name: str) -> Element | None:
-    """Return a repeated reference to `name` that can be removed without losing a dependency on another resource."""
+    """Return a constraint's duplicate reference to a resource, if removing it loses no dependency; else None."""
     is_order = constraint.tag == "rsc_order"
     qualifier, default = ("action", "start") if is_order else ("role", "Started")
     for earlier, later in pairwise(_find_references(constraint, name)):
@@ -108,7 +108,7 @@ def _find_redundant(constraint: Element, name: str) -> Element | None:
 
 
 def _reduce(constraint: Element) -> bool:
-    """Simplify a constraint whose sets have shrunk, and return whether it has enough members left."""
+    """Simplify a constraint after resources were removed from it; return whether enough remain to keep it."""
     if constraint.find("resource_set[@id-ref]") is not None:
         return True
     refs = list(constraint.iter("resource_ref"))
@@ -120,7 +120,7 @@ def _reduce(constraint: Element) -> bool:
 
 
 def _convert_to_pair(constraint: Element, refs: list[Element]) -> None:
-    """Rewrite a constraint whose sets hold only two resources without sets, if the meaning stays the same."""
+    """Convert a constraint from resource sets to the plain two-resource form, if the meaning stays the same."""
     sets = constraint.findall("resource_set")
     if any(_is_parallel(each) or _is_any_of(each) or each.get("kind") or each.get("score") for each in sets):
         return

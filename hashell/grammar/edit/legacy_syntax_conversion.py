@@ -72,7 +72,10 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
 
 
 def resolve_meta_name(cib: Cib, resource: str, name: str) -> str:
-    """Return the current name of a renamed meta attribute, unless the schema or the resource still uses `name`."""
+    """Translate a deprecated meta attribute name to its current name.
+
+    The deprecated name is kept if the CIB's schema predates the new one, or if the resource already uses it.
+    """
     if name not in RENAMED_META or cib.schema_version < (3, 1):
         return name
     stored = cib.query.attributes(cib.resource(resource), "meta_attributes").source(name)
@@ -80,7 +83,7 @@ def resolve_meta_name(cib: Cib, resource: str, name: str) -> str:
 
 
 def preserve_stored(statement: Statement, stored: Element) -> Statement:
-    """Return a copy of a statement that exempts the settings already in the CIB from legacy conversion.
+    """Return a copy of a crm statement, marked so that obsolete settings already in the CIB are not modernized.
 
     The cluster may ignore an obsolete setting, so converting it during an unrelated edit could put it into effect.
     """

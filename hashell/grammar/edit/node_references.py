@@ -42,7 +42,10 @@ def delete_node_references(cib: Cib, name: str) -> list[str]:
 
 
 def _refers_only_to(cib: Cib, element: Element, name: str) -> bool | None:
-    """Return True if an object refers only to the node, False if also to others, None if not to the node."""
+    """Return whether a fence device or location constraint refers to the given node and no other.
+
+    Returns None if the object does not refer to that node at all.
+    """
     keyword = keyword_of(element)
     if cib.query.is_fence_device(element):
         nodes = set(fenced_nodes(cib.query.parameters(element)))
@@ -63,7 +66,10 @@ def fenced_nodes(given: Mapping[str, str]) -> Iterator[str]:
 
 
 def _list_location_nodes(cib: Cib, constraint: Element) -> Iterator[str]:
-    """Yield the nodes that a location constraint names, and "" for each condition other than a plain name match."""
+    """Yield the node names in a location constraint and its rules.
+
+    An empty string is yielded for each condition that is more than a plain match on a node name.
+    """
     if node := constraint.get("node"):
         yield node
     for rule in cib.query.rules(constraint):

@@ -17,7 +17,10 @@ Element = etree._Element
 
 
 def find_pair(owner: Element, tag: str, name: str) -> Element | None:
-    """Return the first nvpair with this name in the owner's `tag` sets, or None."""
+    """Return an element's first nvpair with this name, or None.
+
+    `tag` is the kind of attribute set to search, such as `meta_attributes`.
+    """
     return next((pair for pair in owner.iterfind(f"{tag}/nvpair") if pair.get("name") == name), None)
 
 
@@ -27,9 +30,10 @@ def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
 
 
 def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, tag: str, own_set: bool = False) -> None:
-    """Update an existing nvpair, or add one to a set without rules, creating the set `set_id` if needed.
+    """Set a name/value pair on a configuration object, updating the existing nvpair if there is one.
 
-    own_set: add a new pair only to the set `set_id`, as Pacemaker's crm_resource does.
+    A new pair goes into an attribute set without rules, which is created with the id `set_id` if needed. With
+    `own_set`, only the set with that id is used, as in Pacemaker's crm_resource.
     """
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
     pair = find_pair(owner, tag, name)
@@ -60,7 +64,10 @@ def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: 
 
 
 def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> bool:
-    """Delete the nvpairs with this name, and return whether any existed. keep: do not remove emptied sets."""
+    """Delete an object's nvpairs with this name, and return whether any existed.
+
+    Attribute sets that become empty are removed unless `keep` is true.
+    """
     found = [pair for pair in owner.findall(f"{tag}/nvpair") if pair.get("name") == name]
     for pair in found:
         block = pair.getparent()

@@ -51,7 +51,7 @@ def _sort_like(parent: Element, earlier: Element) -> None:
 
 
 def delete(cib: Cib, names: list[str]) -> None:
-    """Delete objects and anything left dangling by that. Raises HashellError before making any change."""
+    """Delete configuration objects and the references to them. Raises HashellError before making any change."""
     with warn_of_lost_settings(cib, [cib.get(name) for name in names], ignored=set(names)):
         for name in names:
             element = cib.find(name)
@@ -113,7 +113,7 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
     """Remove or replace a resource in a constraint, and return whether the constraint still has an effect.
 
-    heir: the id of the replacement, or "" for none.
+    `heir` is the id of the replacement resource, or "" for none.
     """
     if heir:
         return not replace_references(constraint, name, heir) or merge_references(constraint, heir)
@@ -161,7 +161,7 @@ def _rename_in_permission(permission: Element, old: str, new: str) -> None:
 
 
 def modgroup(cib: Cib, name: str, verb: str, member: str, where: str = "", anchor: str = "") -> None:
-    """Add a member to a group, optionally before or after `anchor`, or remove a member."""
+    """Add a primitive to a group, optionally before or after another member, or remove one from it."""
     group = cib.find(name)
     if group is None:
         raise object_error(f"modgroup: group {name} does not exist")

@@ -28,7 +28,7 @@ def own_operations(element: Element, hint: str = "change them where they are def
 
 
 def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "", ids: IdStore | None = None) -> None:
-    """Append a monitor operation to `RSC[:ROLE]`."""
+    """Add a monitor operation to a resource, given as `RESOURCE` or `RESOURCE:ROLE`."""
     name, _, role = target.partition(":")
     element = cib.get(name)
     if element.tag not in ("primitive", "template"):
@@ -49,7 +49,10 @@ def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "", ids: Id
 
 
 def set_value(cib: Cib, path: str, value: str) -> None:
-    """Set the value addressed by `ID.NAME`, `ID.OP.NAME` or `ID.OP.INTERVAL.NAME`."""
+    """Set an attribute of a configuration object or of one of its operations, for `configure set`.
+
+    The path is `ID.NAME`, `ID.OP.NAME` or `ID.OP.INTERVAL.NAME`.
+    """
     parts = path.split(".")
     if len(parts) == 2:
         element = cib.get(parts[0])
@@ -79,7 +82,7 @@ def set_value(cib: Cib, path: str, value: str) -> None:
 
 
 def apply_advised_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None:
-    """Set advised timeouts on existing operations and add the ones that are missing."""
+    """Set resources' operation timeouts to those their agents advise, adding start and stop if missing."""
     for name in names:
         element = cib.get(name)
         info = agents.info(*cib.query.agent(element)) if element.tag == "primitive" else None

@@ -23,7 +23,10 @@ _DURATION = (
 
 
 def prefer(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
-    """Create the cli-prefer-NAME constraint for `move`. as_primary: apply it only to the promoted role."""
+    """Create the `cli-prefer-NAME` location constraint that moves a resource to a node.
+
+    With `as_primary`, it applies only to the promoted role.
+    """
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-prefer-{name}", f"cli-ban-{name}-on-{node}"))
@@ -35,7 +38,10 @@ def prefer(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bo
 
 
 def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
-    """Create the cli-ban-NAME-on-NODE constraint for `ban`. as_primary: ban only the promoted role."""
+    """Create the `cli-ban-NAME-on-NODE` location constraint that keeps a resource off a node.
+
+    With `as_primary`, it applies only to the promoted role.
+    """
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-ban-{name}-on-{node}",))
@@ -54,7 +60,7 @@ def _limit_to_promoted(cib: Cib, location: Element) -> None:
 
 
 def _note_whole_clone(cib: Cib, name: str) -> None:
-    """Add a note if the resource is inside a cloned group, because the constraint then applies to the whole clone."""
+    """Notify the user that moving or banning a member of a cloned group affects the whole clone."""
     element = cib.resource(name)
     whole = enclosing_clone(element)
     if whole is not element and whole is not cib.command_target(name):

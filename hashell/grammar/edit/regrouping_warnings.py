@@ -23,15 +23,15 @@ _RESTRICTING_FLAGS = {"is-managed": False, "maintenance": True}
 
 
 class LostRestriction(CheckWarning):
-    """A resource is no longer kept stopped or unmanaged by its container."""
+    """A warning that a resource no longer inherits the setting that kept it stopped or unmanaged."""
 
 
 @contextmanager
 def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collection[str] = ()) -> Iterator[None]:
-    """Warn if an edit in the `with` block frees container members from constraints or meta attributes.
+    """Warn if edits in the `with` block make resources lose inherited constraints or meta attributes.
 
-    Only meta attributes that keep a resource stopped or unmanaged count. Warnings go to `cib.notes`. changed: the
-    objects that the block edits or deletes. ignored: the constraints that the user changes explicitly.
+    Only meta attributes that keep a resource stopped or unmanaged count. Warnings go to `cib.notes`. `changed` lists
+    the objects that the block edits or deletes, and `ignored` the constraints that the user changes explicitly.
     """
     members = [one.get("id", "") for each in changed if each.tag in CONTAINERS for one in each.iter("primitive")]
     before = _map_constraints(cib, members)
@@ -61,7 +61,7 @@ def _find_primitives(cib: Cib, names: list[str]) -> dict[str, Element]:
 
 
 def _map_restrictions(cib: Cib, names: list[str]) -> dict[str, set[str]]:
-    """Map each existing primitive in `names` to the effective meta attributes that keep it stopped or unmanaged."""
+    """Map each named primitive that exists to the meta attributes that keep it stopped or unmanaged."""
     found = {}
     for name, primitive in _find_primitives(cib, names).items():
         meta = cib.query.meta(primitive)
@@ -76,7 +76,7 @@ def _map_restrictions(cib: Cib, names: list[str]) -> dict[str, set[str]]:
 
 
 def _map_constraints(cib: Cib, names: list[str]) -> dict[str, set[str]]:
-    """Map each existing primitive in `names` to the constraints that name it or its containers, directly or by tag."""
+    """Map each named primitive that exists to its constraints, including those on its parents and tags."""
     if not names:
         return {}
     by_target: dict[str, set[str]] = defaultdict(set)

@@ -27,7 +27,8 @@ _COMMANDS = {
 def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = True) -> None:
     """Set a meta attribute on a resource, or on its parent clone or bundle.
 
-    follow: remove conflicting values from members, which would take precedence. Otherwise add a note about each.
+    Conflicting values on its members would take precedence. They are removed if `follow` is true, and otherwise
+    reported to the user.
     """
     owner = cib.command_target(name)
     against = find_overriding_members(cib, name, attribute, value)
@@ -58,7 +59,8 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
     """Return the members of a group, clone or bundle that set a meta attribute to a conflicting value.
 
-    The container is the one that a command on `name` applies to. itself: check that resource too.
+    The search starts at the named resource, or at its parent clone or bundle. That resource is checked too if `itself`
+    is true.
     """
     owner = cib.command_target(name)
     return [

@@ -57,7 +57,7 @@ def make_template(cib: Cib, names: list[str]) -> str:
 
 
 def _find_simple_set(element: Element, tag: str) -> Element | None:
-    """Return the element's only set with this tag if it has no rule or id-ref, else None."""
+    """Return a resource's only attribute set of one kind, provided it has no rule or id-ref; else None."""
     blocks = element.findall(tag)
     if len(blocks) != 1 or blocks[0].get("id-ref") or blocks[0].find("rule") is not None:
         return None

@@ -1,4 +1,4 @@
-"""Tracing agents: the parameters `trace_ra` and `trace_dir` of a resource's operations."""
+"""Control of resource agent tracing through the operation parameters `trace_ra` and `trace_dir`."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: 
 
 
 def _copy_inherited(cib: Cib, owner: Element, operation: str) -> None:
-    """Copy the template's operations with this name, or all of them, into the resource.
+    """Copy the operations to be traced from a resource's template into the resource itself.
 
     An `op` that is added for tracing overrides the template's, so it must carry the same timeout and other options.
     """

@@ -48,7 +48,10 @@ _SPECS = {
 
 
 def expand_shortcut(words: list[str]) -> str | None:
-    """Return the XPath for a shortcut such as `meta:R:N`, split at its colons; None for a wrong argument count."""
+    """Expand an ACL shortcut such as `meta:RESOURCE:NAME`, already split at its colons, into an XPath.
+
+    Returns None if it has the wrong number of arguments.
+    """
     required, base, suffix = _SHORTCUTS[words[0]]
     arguments = words[1:]
     if len(arguments) < required or len(arguments) > required + (1 if suffix else 0):

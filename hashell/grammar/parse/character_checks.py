@@ -23,8 +23,8 @@ _INTENDED_ESCAPE = re.compile(r"""\\[\s'"\\]|\A\\(?:[#$]|\W\Z)""")
 def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diagnostic]:
     """Return a warning for each word with a curly quote, or an invisible or control character.
 
-    Raises HashellError for a character that XML cannot store. strict: also refuse the others outside straight quotes.
-    Inside them they stay legal, so that every stored value can be saved and loaded.
+    Raises HashellError for a character that XML cannot store. With `strict`, the other suspicious characters raise too,
+    except inside straight quotes, so that every stored value can be saved and loaded.
     """
     warnings: list[Diagnostic] = []
     for word in words:

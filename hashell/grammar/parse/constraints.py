@@ -248,7 +248,7 @@ def _brace_set(text: str, loc: int, tokens: Any) -> Mark:
 
 
 class _SetMark(Mark):
-    """The resource sets of a location constraint."""
+    """An intermediate parse result that holds the resource sets of a location constraint."""
 
     def __init__(self, kind: str, value: str, sets: tuple[Elem, ...]) -> None:
         super().__init__(kind, value)

@@ -49,7 +49,10 @@ def parse_simple_statement(keyword: str, words: list[str]) -> Elem | None:
 
 
 def _pairs(words: list[str], start: int) -> tuple[list[Elem], int] | None:
-    """Parse name=value words from `start`. Return them with the next index, or None if the full grammar is needed."""
+    """Parse consecutive name=value words into nvpairs, and return them with the index of the next word.
+
+    Returns None if the statement needs the full parser.
+    """
     found: list[Elem] = []
     while start < len(words):
         name, equals, value = words[start].partition("=")
@@ -63,7 +66,10 @@ def _pairs(words: list[str], start: int) -> tuple[list[Elem], int] | None:
 
 
 def _sets(words: list[str], index: int, known: dict[str, str]) -> tuple[list[Elem], int] | None:
-    """Parse consecutive attribute sets from `index`. Return them with the next index, or None if not simple."""
+    """Parse consecutive clauses such as `params` and `meta`, and return them with the index of the next word.
+
+    Returns None if the statement needs the full parser.
+    """
     out: list[Elem] = []
     while index < len(words) and words[index] in known:
         pairs = _pairs(words, index + 1)

@@ -80,7 +80,10 @@ def tag() -> Parser:
 
 
 def _target_attrs(target: str) -> tuple[str, dict[str, str]]:
-    """Return the key under which a fencing target's levels are numbered, and the target's XML attributes."""
+    """Parse the target of a fencing level: a node, a name pattern or a node attribute.
+
+    Returns a key for numbering that target's levels, and the XML attributes that select it.
+    """
     if target.startswith("attr:"):
         name, _, value = target[5:].partition("=")
         return f"attr:{name}", {"target-attribute": name, "target-value": value}
@@ -129,7 +132,10 @@ def _number_by_value(levels: list[Elem]) -> None:
 
 
 def fencing_topology() -> Parser:
-    """Build the fencing_topology parser. Levels without a target get index '' and are later expanded per node."""
+    """Build the parser for the `fencing_topology` statement.
+
+    Levels that name no target get an empty index, and are later copied for every node.
+    """
     target = word(rf"attr:[^{SEP}=]+=[^{SEP}]+|pattern:[^{SEP}]+|[^{SEP}:]+:", "NODE:, attr:NAME=VALUE or pattern:RE")
     target.set_parse_action(lambda t: Mark("target", t[0]))
     devices = word(rf"[A-Za-z_][^{SEP}:=]*", "fencing devices").set_parse_action(lambda t: Mark("devices", t[0]))

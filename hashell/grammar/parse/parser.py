@@ -62,7 +62,7 @@ class ParseResult:
         return not any(d.severity == "error" for d in self.diagnostics)
 
     def check(self) -> list[Statement]:
-        """Return the statements, or raise HashellError with all diagnostics if any is an error."""
+        """Return the parsed statements. Raises HashellError with all diagnostics if parsing found an error."""
         if not self.ok:
             raise HashellError(*self.diagnostics)
         return self.statements
@@ -226,7 +226,10 @@ def _monitor(words: list[Word], comments: list[str] | None) -> Statement:
 
 
 def _xml_object(element: etree._Element) -> tuple[etree._Element, str]:
-    """Return the object in an `xml` statement and its keyword, unwrapping rsc_defaults and op_defaults."""
+    """Return the configuration object in a raw `xml` statement, and the crm keyword for its type.
+
+    An enclosing `rsc_defaults` or `op_defaults` element is stripped.
+    """
     if element.tag in ("op_defaults", "rsc_defaults") and len(element) == 1:
         return element[0], element.tag
     keyword = next((word for word, (tag, _) in SECTIONS.items() if element.tag == tag), "")

@@ -31,7 +31,7 @@ class Mark:
 
 @dataclass(frozen=True)
 class Token:
-    """A word of a resource set with its offset, for messages about brackets."""
+    """A resource name or bracket in a constraint's resource sets, with its position for error messages."""
 
     text: str
     loc: int
@@ -78,7 +78,7 @@ def score_word() -> Parser:
 
 
 def id_words() -> Parser:
-    """Build the parser for `$id=X` at the start of a set."""
+    """Build the parser for the explicit `$id=ID` at the start of an attribute set."""
     return word(rf"\$id=[^{SEP}]+", "$id=ID").set_parse_action(lambda t: Mark("id", t[0][4:]))
 
 
@@ -161,7 +161,7 @@ def split_marks(tokens: Any) -> tuple[dict[str, str], list[Elem]]:
 
 
 def with_description(marks: Mapping[str, str], **attributes: str) -> dict[str, str]:
-    """Return `attributes`, plus the parsed description if there is one."""
+    """Return the given XML attributes, adding `description` if the parsed statement has one."""
     return {**attributes, "description": marks["description"]} if "description" in marks else attributes
 
 

@@ -26,7 +26,7 @@ class Style:
     complete: bool = False  # include the ids of all referenced sets and values, even those that `show` omits
 
     def hides(self, name: str) -> bool:
-        """Return whether values of this name are redacted."""
+        """Return whether the value of a parameter with this name must be redacted in the output."""
         return any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure)
 
     def pair(self, name: str, value: str) -> str:
@@ -134,7 +134,7 @@ def nvpair_text(element: Element, style: Style) -> str:
 
 
 def set_words(element: Element, style: Style, show_id: bool = True) -> list[str]:
-    """Return the words of an attribute set, without its keyword."""
+    """Render an attribute set as words of crm syntax, without the leading keyword such as `params`."""
     if element.get("id-ref"):
         return [f"$id-ref={element.get('id-ref')}"]
     words = []

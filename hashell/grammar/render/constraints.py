@@ -21,7 +21,7 @@ def _member(name: str, qualifier: str | None) -> str:
 
 
 def resource_words(element: Element) -> list[str]:
-    """Return the words of a resource set: its members and any brackets."""
+    """Render a constraint's resource set as words of crm syntax: its members and any brackets."""
     qualifier = element.get("action") or element.get("role")
     words = [_member(ref.get("id", ""), qualifier) for ref in children(element)]
     sequential, require_all = element.get("sequential", "true"), element.get("require-all", "true")

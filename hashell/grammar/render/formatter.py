@@ -51,7 +51,7 @@ def format_text(text: str, parser: CrmParser | None = None) -> str:
 
 
 def _copy_comments(raw: list[str], start: int, end: int, out: list[str]) -> None:
-    """Copy the comments and blank lines between statements to `out`, collapsing repeated blank lines."""
+    """Copy the comments and blank lines between statements to the formatted output, merging repeated blanks."""
     for line in raw[start - 1 : end - 1]:
         stripped = line.strip()
         if stripped or (out and out[-1]):
@@ -121,7 +121,10 @@ def _join_rows(rows: list[list[str]], keyword: str) -> list[str]:
 
 
 def _in_rule(row: list[str]) -> bool:
-    """Return whether an output line is a rule with a date expression, which takes name=value words."""
+    """Return whether the line being formatted is a rule with a date expression.
+
+    Any name=value words that follow then belong to that rule.
+    """
     return bool(row) and row[0] == "rule" and any(w in ("date", "in", "in_range", "spec", "date_spec") for w in row)
 
 

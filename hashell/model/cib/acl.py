@@ -127,7 +127,7 @@ def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
 
 
 def may_be_filtered(visible: etree._Element, user: str, groups: Sequence[str]) -> bool:
-    """Return whether a deny rule may have removed something from the CIB that `user` has read.
+    """Return whether ACLs may have hidden part of the CIB copy that a user has read.
 
     Denied elements leave no trace, so any deny rule counts, and so do ACL settings that are hidden themselves.
     """
@@ -162,9 +162,9 @@ def _purge(element: etree._Element, flags: Flags) -> bool:
 def may_change(
     old: etree._Element, new: etree._Element, found: Sequence[etree._Element], user: str, groups: Sequence[str]
 ) -> bool:
-    """Return whether the user may make all the changes (patchset `<change>` elements) from `old` to `new`.
+    """Return whether ACLs allow a user to make all the changes in a CIB patchset.
 
-    Permissions are taken from `old`, so that a request cannot grant the permission that it needs.
+    Permissions come from the CIB before the change, so that a request cannot grant the permission that it needs.
     """
     entries = permissions(old, user, groups)
     old_flags, new_flags = _flags(old, entries), _flags(new, entries)

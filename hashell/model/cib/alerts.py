@@ -41,7 +41,10 @@ class AlertEvent:
 
 @dataclass(frozen=True)
 class Alert:
-    """An alert agent with one recipient ('' for none). `attributes` filters attribute events; None means all."""
+    """A configured alert agent with one of its recipients ('' for none).
+
+    `attributes` names the node attributes whose changes trigger it; None means all.
+    """
 
     ident: str
     path: str
@@ -53,14 +56,14 @@ class Alert:
     params: Mapping[str, str] = field(default_factory=dict)
 
     def wants(self, event: AlertEvent) -> bool:
-        """Return whether this alert selects the event."""
+        """Return whether this alert is configured to fire for the given event."""
         if event.kind not in self.kinds:
             return False
         named = self.attributes is None or event.values.get("attribute_name") in self.attributes
         return event.kind != ATTRIBUTE or named
 
     def environment(self, event: AlertEvent, wall: float) -> dict[str, str]:
-        """Return the agent's environment variables for an event at time `wall` (epoch seconds)."""
+        """Return the environment variables that describe an event to the alert agent. `wall` is its epoch time."""
         microseconds = int(wall * 1_000_000)
         told = {
             "kind": event.kind,

@@ -25,5 +25,8 @@ def digest_v1(element: etree._Element) -> str:
 
 
 def digest_v2(element: etree._Element) -> str:
-    """Replication digest: MD5 of the compact text without the volatile attributes, as 32 hex digits."""
+    """Return the MD5 hex digest with which nodes compare their CIB copies.
+
+    It covers the compact XML without the volatile attributes.
+    """
     return hashlib.md5(compact(element, VOLATILE).encode(), usedforsecurity=False).hexdigest()

@@ -17,7 +17,7 @@ from hashell.model.values.scores import add_scores, score
 
 
 class CallOption(IntFlag):
-    """Bits of `cib_callopt`."""
+    """The option flags of a CIB request, as sent in its `cib_callopt` attribute."""
 
     NONE = 0
     VERBOSE = 1
@@ -155,7 +155,7 @@ def copy_tree(element: etree._Element) -> etree._Element:
 
 
 def move_to_new_document(element: etree._Element) -> etree._Element:
-    """Return the element as a separate document by moving its children there, which is cheaper than copying."""
+    """Move an XML element's contents into a new document and return its root. This is cheaper than copying."""
     root = shallow_copy(element)
     root.text = element.text
     root.extend(list(element))
@@ -210,7 +210,10 @@ _SCORE_PLUS = re.compile(r"\+=(.*)\Z", re.DOTALL)
 
 
 def expand_score(name: str, old: str | None, value: str) -> str:
-    """Apply an increment `NAME++` or `NAME+=N` to the score `old`. Any other value is returned unchanged."""
+    """Evaluate a score increment, `NAME++` or `NAME+=N`, against an attribute's previous value.
+
+    A value that is not an increment is returned unchanged.
+    """
     if not value.startswith(name):
         return value
     rest = value[len(name) :]

@@ -40,7 +40,7 @@ def pinned_feature_set(cib: etree._Element) -> str:
 
 
 def feature_set_for_schema(schema: str) -> str:
-    """Return the feature set for a new cluster whose tools support at most this schema."""
+    """Return the CRM feature set for a new cluster, given the newest CIB schema that its tools support."""
     return _OLDEST if schema != HIGHEST_SCHEMA else FEATURE_SET
 
 
@@ -61,7 +61,7 @@ def newest_schema(cib: etree._Element) -> str | None:
 
 
 def feature_set_in_patch(diff: etree._Element) -> str:
-    """Return the feature set in a patchset's change to the CIB root, or "" if the root is unchanged."""
+    """Return the CIB's `crm_feature_set` after a patchset, or "" if the patchset leaves the root unchanged."""
     roots = (change.find("change-result/cib") for change in diff.iterchildren("change") if change.get("path") == "/cib")
     return next((root.get("crm_feature_set", "") for root in roots if root is not None), "")
 

@@ -43,9 +43,9 @@ def depth(element: etree._Element) -> int:
 
 
 def longest_tag(elements: Iterable[etree._Element]) -> int:
-    """Return the largest total attribute size of any XML element in these trees.
+    """Return the size of the largest XML start tag in these trees, counting attribute names and values.
 
-    The result is exact above the limit TAG_BYTES, and otherwise only an upper bound.
+    For speed, a result up to the limit TAG_BYTES is only an upper bound; a larger one is exact.
     """
     longest = 0
     for root in elements:

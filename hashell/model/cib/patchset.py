@@ -47,12 +47,15 @@ def path_step(element: etree._Element) -> str:
 
 
 def changes(old: etree._Element, new: etree._Element) -> list[etree._Element]:
-    """Return the `<change>` elements that turn `old` into `new`, in patchset order."""
+    """Compare two versions of a CIB, and return the differences as `<change>` elements in patchset order."""
     return changes_within([(old, new)])
 
 
 def changes_within(pairs: Sequence[tuple[etree._Element, etree._Element]]) -> list[etree._Element]:
-    """Return the `<change>` elements for disjoint subtrees, given as (old copy, new element) in document order."""
+    """Compare only selected subtrees of a CIB, and return the differences as patchset `<change>` elements.
+
+    The subtrees must not overlap, and are given as (old copy, new element) pairs in document order.
+    """
     deletes: list[etree._Element] = []
     rest: list[etree._Element] = []
     for old, new in pairs:
@@ -72,9 +75,9 @@ def build_create_change(element: etree._Element) -> etree._Element:
 def create(
     old: etree._Element, new: etree._Element, *, found: list[etree._Element] | None = None, digest: bool = False
 ) -> etree._Element | None:
-    """Return the `<diff format="2">` from `old` to `new`, or None if they are equal.
+    """Return the patchset (`<diff format="2">`) between two versions of a CIB, or None if they are equal.
 
-    found: the result of `changes`, if already computed. digest: include the version 2 digest of `new`.
+    `found` is the result of `changes`, if already computed. With `digest`, the new CIB's version 2 digest is included.
     """
     if found is None:
         found = changes(old, new)
@@ -161,7 +164,10 @@ def _is_tag(node: etree._Element) -> bool:
 
 
 def _match(old: list[etree._Element], new: list[etree._Element]) -> tuple[list[int | None], list[int | None]]:
-    """Pair up old and new children. Return the old index of each new child, and the new index of each old child."""
+    """Match the children of two versions of an XML element, in order to compare them.
+
+    Returns the old index of each new child, and the new index of each old child.
+    """
     old_of: list[int | None] = [None] * len(new)
     new_of: list[int | None] = [None] * len(old)
     waiting: dict[tuple[object, str | None], list[int]] = {}
@@ -179,7 +185,10 @@ def _match(old: list[etree._Element], new: list[etree._Element]) -> tuple[list[i
 
 
 def _positions(count: int, old_of: list[int | None]) -> dict[int, None]:
-    """Return the indices of the new children that have moved. `count` is the number of old children."""
+    """Return the new indices of the children that were reordered between two versions of an XML element.
+
+    `count` is the number of children in the old version.
+    """
     kept = {match for match in old_of if match is not None}
     old_rank = _Ranks([index in kept for index in range(count)])
     return _find_moved(old_rank, _Ranks([match is not None for match in old_of]), old_of)
@@ -201,7 +210,10 @@ def _find_moved(old_rank: _Ranks, new_rank: _Ranks, old_of: list[int | None]) ->
 
 
 class _Ranks:
-    """A Fenwick tree that counts the remaining siblings before an index in logarithmic time."""
+    """A Fenwick tree for detecting reordered XML siblings.
+
+    It counts the remaining siblings before an index in logarithmic time.
+    """
 
     def __init__(self, counted: list[bool]) -> None:
         self._tree = [0] * (len(counted) + 1)
@@ -271,9 +283,10 @@ def _without_tail(element: etree._Element) -> etree._Element:
 
 
 def check_version(cib: etree._Element, patch: etree._Element) -> int:
-    """Return 0 if the patch starts at the version of `cib`, DIFF_RESYNC if `cib` is older, else OLD_DATA.
+    """Check that a patchset applies to the CIB's current version, and return 0 if it does.
 
-    A patch without versions, as created with --no-version, applies to any CIB.
+    Otherwise return DIFF_RESYNC if the CIB is too old, or OLD_DATA if the patchset is. A patchset without versions, as
+    created with --no-version, applies to any CIB.
     """
     ours = CibVersion.of(cib)
     source = _side(patch, "source", ours)
@@ -294,10 +307,10 @@ def _side(patch: etree._Element, tag: str, default: CibVersion) -> CibVersion:
 
 
 def apply(cib: etree._Element, patch: etree._Element, *, check: bool = True) -> int:
-    """Apply a patchset to `cib` in place and return 0 or a negative legacy code.
+    """Apply a patchset to a CIB in place, and return 0 or a negative Pacemaker error code.
 
-    With a result other than 0 the tree may be half changed: work on a copy. -217 for another format than 2, -205
-    and -207 from the version check (left out when `check` is false), -206 for a change that did not fit.
+    A failure may leave the tree partly changed, so work on a copy. The codes are UNKNOWN_FORMAT for a format other than
+    2, DIFF_RESYNC or OLD_DATA for a version mismatch (only with `check`), and DIFF_FAILED if a change does not apply.
     """
     if patch.get("format") != "2":
         return UNKNOWN_FORMAT

@@ -40,7 +40,7 @@ class Secret(NamedTuple):
 
     @property
     def base(self) -> Secret:
-        """The same secret without the instance number."""
+        """This secret's identifier, with the clone instance suffix (`:N`) removed from its resource id."""
         return Secret(self.resource.partition(":")[0], self.parameter)
 
     @property
@@ -78,7 +78,7 @@ def effective_pairs(attributes: Attributes, name: str) -> list[Element]:
 
 
 def required_secrets(cib: Element) -> dict[Secret, str]:
-    """Return each secret that an agent may need, with the id of the nvpair that holds its placeholder."""
+    """Map each secret that a resource may need to the id of the nvpair with its `lrm://` placeholder."""
     found: dict[Secret, str] = {}
     query = CibQuery(cib)
     for primitive in query.primitives() if has_secrets(cib) else ():
@@ -106,7 +106,10 @@ def _instance_names(query: CibQuery, primitive: Element) -> list[str]:
 
 
 def can_run_remotely(cib: Element, secret: Secret) -> bool:
-    """Check whether the secret's agent can run on a remote node. Fence devices and connections never do."""
+    """Return whether the resource that uses a secret can run on a Pacemaker Remote node.
+
+    Fence devices and remote connection resources never do.
+    """
     primitive = find_owner(cib, secret.base.resource)
     agent = None if primitive is None else CibQuery(cib).agent(primitive)
     return agent is None or not (agent.is_fencing or agent.is_remote)
@@ -140,7 +143,7 @@ def list_bans(cib: Element) -> list[Element]:
 
 
 def find_ban(cib: Element, secret: Secret, node: str) -> Element | None:
-    """Return the constraint that marks the node's copy of a secret as out of date."""
+    """Return the constraint that bans a resource from a node because its secret there is outdated."""
     return next((ban for ban in list_bans(cib) if ban.get("id") == _ban_id(secret, node)), None)
 
 
@@ -162,7 +165,7 @@ def remove_ban(cib: Element, secret: Secret, node: str) -> None:
 
 
 def remove_obsolete_bans(cib: Element) -> None:
-    """Remove the bans of secrets that no resource needs any more."""
+    """Remove the location bans that were added for outdated secrets, if those secrets are no longer used."""
     secrets = required_secrets(cib)
     for ban in list_bans(cib):
         if all(ban.get("id") != _ban_id(secret, ban.get("node", "")) for secret in secrets):

@@ -55,7 +55,8 @@ class MergeResult:
 def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> MergeResult:
     """Merge local configuration edits into a copy of the current CIB, keeping its status and version.
 
-    The edits are the changes from `base` to `mine`. settled: resolved conflicts by object id; True selects `mine`.
+    The edits are the changes from `base` to `mine`. `settled` maps the object id of each resolved conflict to whether
+    the local version wins.
     """
     work = _Merge(settled or {})
     root = copy.deepcopy(current)
@@ -104,7 +105,7 @@ class _Merge:
         return self._settled.get(clash.owner, False)
 
     def deduplicate_resources(self, configuration: Element, theirs: Element) -> None:
-        """Remove the duplicate of a resource that the two sides moved to different parents, such as two groups."""
+        """Keep one copy of a resource that both sides of a merge moved to different parents, such as two groups."""
         found: dict[str, list[Element]] = {}
         for resource in configuration.iterfind("resources//*[@id]"):
             if resource.tag in _RESOURCES:
@@ -218,7 +219,7 @@ def is_set(element: Element) -> bool:
 
 
 def is_divisible(element: Element) -> bool:
-    """Return whether an element's children and attributes are merged individually."""
+    """Return whether an element is merged child by child and attribute by attribute, rather than as one unit."""
     parent = element.getparent()
     return (
         parent is None
@@ -229,18 +230,18 @@ def is_divisible(element: Element) -> bool:
 
 
 def _is_pure_container(element: Element) -> bool:
-    """Return whether the element is a pure container, for which missing and empty are equivalent."""
+    """Return whether an XML element only groups its children, so that a merge can treat missing as empty."""
     parent = element.getparent()
     return is_set(element) or element.tag == "operations" or (parent is not None and parent.tag == "configuration")
 
 
 def _empty_copy(element: Element) -> Element:
-    """Return a childless copy that stands in for a missing element."""
+    """Return a childless copy of an element, as a placeholder for a side of the merge that lacks it."""
     return etree.Element(element.tag, {str(name): str(value) for name, value in element.items()})
 
 
 def children_by_key(element: Element) -> dict[Key, Element]:
-    """Index children by (tag, id, occurrence), which identifies them across versions."""
+    """Index an XML element's children by (tag, id, occurrence), to match them between the merged versions."""
     found: dict[Key, Element] = {}
     for child in element:
         name = (child.get("id") or child.get("id-ref") or "") if isinstance(child.tag, str) else child.text or ""
@@ -256,7 +257,7 @@ def _members(side: dict[Key, Element]) -> Iterator[str]:
 
 
 def _is_moved(old: list[Key], ours: list[Key]) -> bool:
-    """Return whether the keys that both lists share are in a different order."""
+    """Return whether the children common to two versions of an XML element have been reordered."""
     kept = set(old) & set(ours)
     return [key for key in ours if key in kept] != [key for key in old if key in kept]
 

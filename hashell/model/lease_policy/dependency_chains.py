@@ -44,7 +44,10 @@ class Chains:
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
-        """Yield each set of interdependent resources, in document order, with the cloned primitives it needs."""
+        """Yield each set of primitives linked by groups or constraints, with the cloned primitives it depends on.
+
+        The sets come in document order.
+        """
         chains: dict[str, list[str]] = {}
         for id in self.primitives:
             if id not in self.cloned:
@@ -53,9 +56,9 @@ class Chains:
             yield members, self._below(members)
 
     def tied_to(self, ids: Iterable[str]) -> set[str]:
-        """Return the given primitives and all that groups or constraints connect to them, transitively.
+        """Return the given primitives plus every primitive linked to them by groups or constraints.
 
-        Connections count in both directions, and through clones.
+        Links are followed transitively, in both directions and through clones.
         """
         beside: dict[str, set[str]] = {}
         ties = [(id, self._root(id)) for id in self.primitives]
@@ -86,7 +89,7 @@ class Chains:
         return parts
 
     def named(self, id: str | None) -> list[str]:
-        """Return the primitives that an id in a constraint refers to."""
+        """Expand a resource id used in a constraint, such as a group's, to the ids of its primitives."""
         return self._parts.get(id or "", [])
 
     def _constrain(self, constraint: _Element) -> None:
@@ -99,7 +102,10 @@ class Chains:
         self._tie([part for id in ids for part in self.named(id)])
 
     def _tie(self, parts: list[str]) -> None:
-        """Merge the uncloned primitives into one chain, and record the cloned ones as its dependencies."""
+        """Record that the given primitives depend on each other, by merging their dependency chains.
+
+        Cloned primitives belong to no chain, and are recorded as dependencies of the merged one.
+        """
         cloned = [part for part in parts if part in self.cloned]
         own = [part for part in parts if part not in self.cloned] if cloned else parts
         for part in own[1:]:

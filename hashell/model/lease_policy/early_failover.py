@@ -43,7 +43,7 @@ def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
 
 
 def running_histories(state: _Element) -> list[_Element]:
-    """Return the histories of the resources that a node_state shows as running."""
+    """Return the operation histories (`lrm_resource` elements) of the resources running on a node."""
     return select_elements(_RUNNING, state)
 
 
@@ -56,7 +56,7 @@ def active_histories(state: _Element) -> list[_Element]:
 
 
 def starting_histories(state: _Element) -> list[_Element]:
-    """Return the histories of the resources that a node_state shows as starting."""
+    """Return the operation histories (`lrm_resource` elements) of the resources starting on a node."""
     return select_elements(_STARTING, state)
 
 
@@ -75,7 +75,10 @@ def rewrite_as_succeeded(history: _Element, task: str) -> None:
 
 
 def find_failed_over(cib: _Element, node_id: int) -> list[str]:
-    """Return the resources of a lost node that may have failed over before fencing and are active elsewhere."""
+    """Return the resources that may have failed over from a lost node before it was fenced.
+
+    These are all candidates for early failover that are active on another cluster member.
+    """
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
     elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}
     return [id for id in find_early_failover_candidates(cib) if id in elsewhere] if elsewhere else []

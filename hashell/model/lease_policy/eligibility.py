@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ObstacleReason(StrEnum):
-    """The reason why a chain of resources must wait for fencing."""
+    """The reasons why a resource cannot fail over until its lost node has been fenced."""
 
     DATA = "data"
     PROMOTABLE = "promotable"
@@ -34,7 +34,10 @@ class ObstacleReason(StrEnum):
 
 @dataclass(frozen=True)
 class Obstacle:
-    """Why a resource must wait for fencing, and the resource that causes it (itself, or one in its chain)."""
+    """The reason why a resource cannot fail over before fencing, and the id of the resource responsible.
+
+    That is the resource itself, or one linked to it by groups or constraints.
+    """
 
     why: ObstacleReason
     id: str
@@ -104,9 +107,10 @@ def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple
 
 
 def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[str]) -> ObstacleReason | None:
-    """Return why a resource must wait for fencing, or None.
+    """Return why a resource cannot fail over before its lost node is fenced, or None if it can.
 
-    lease: its `fencing-lease` values. They can vouch for an unknown agent, but never for a stateful one.
+    `lease` holds the values of its `fencing-lease` meta attribute, which can permit this for an unknown agent but never
+    for a stateful one.
     """
     if trait is Trait.DATA:
         return ObstacleReason.DATA
@@ -120,7 +124,7 @@ def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[st
 
 
 def _find_global_obstacle(configuration: _Element) -> Obstacle | None:
-    """Return an obstacle that makes all resources wait for fencing, or None.
+    """Return a cluster-wide reason why no resource may fail over before fencing, or None.
 
     With unfencing or Pacemaker Remote, nodes may need fencing for reasons that only the scheduler can see.
     """

@@ -25,7 +25,7 @@ class Overrides:
         self._used = {name for name in ("requires", "fencing-lease", NAMESPACE) if _mentions(configuration, name)}
 
     def lease(self, primitive: _Element) -> set[str]:
-        """Return the values that `fencing-lease` can have for the resource."""
+        """Return every value that a resource's `fencing-lease` meta attribute can take, depending on rules."""
         if "fencing-lease" not in self._used:
             return set()
         return {value.lower() for value in self._query.meta(primitive).possible("fencing-lease")}
@@ -40,7 +40,7 @@ class Overrides:
         return {value.lower() for value in values if value}
 
     def has_namespace(self, primitive: _Element) -> bool:
-        """Return whether the resource's parameters can name a network namespace."""
+        """Return whether a resource may be configured to run in a separate network namespace."""
         return NAMESPACE in self._used and any(self._query.parameters(primitive).possible(NAMESPACE))
 
 

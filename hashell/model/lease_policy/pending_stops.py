@@ -32,10 +32,10 @@ class PendingStopPolicy:
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
-        """Yield the resources colocated with a stopping clone instance that can safely be banned from its node.
+        """Yield the resources to keep off a node because a clone instance that they need is stopping there.
 
-        The ban must not move a healthy service: no member of the resource's dependency chain runs on that node, and it
-        either runs elsewhere already or affects the placement of no other chain.
+        To avoid moving a healthy service, a resource qualifies only if nothing in its dependency chain runs on that
+        node, and it either runs elsewhere already or affects the placement of no other chain.
         """
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
@@ -60,9 +60,9 @@ class PendingStopPolicy:
 
     @cached_property
     def _entangled(self) -> set[str]:
-        """The resources whose dependency chain is colocated with another chain or with a promotable clone.
+        """The ids of the resources that cannot be moved without possibly moving another service or a promoted role.
 
-        Moving them could move other services or a promotion.
+        Their dependency chain is colocated with another chain or with a promotable clone.
         """
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
@@ -100,9 +100,10 @@ def avoid_stopping_instances(cib: _Element) -> None:
 def add_location_constraint(
     constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False
 ) -> None:
-    """Add a location constraint to a scheduler input.
+    """Add a location constraint to the copy of the CIB that the scheduler will read.
 
-    A resource name from the history refers to all of an anonymous clone, but to one instance of a unique clone.
+    The resource is named as in the operation history: the name covers all instances of an anonymous clone, but only one
+    of a globally unique clone.
     """
     location = etree.SubElement(constraints, "rsc_location", id=id, rsc=resource, node=node, score=score)
     if promoted:
@@ -110,5 +111,8 @@ def add_location_constraint(
 
 
 def stopping_resource_of_ban(constraint: str) -> str:
-    """Extract the stopping clone instance from the id of a ban generated for it; return '' for other ids."""
+    """Return the clone instance whose pending stop caused a temporary ban, given the constraint's id.
+
+    Returns '' for any other constraint.
+    """
     return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

@@ -32,7 +32,7 @@ def allows_leases(crm_config: _Element | None) -> bool:
 
 
 def find_forbidding_option(crm_config: _Element | None) -> str:
-    """Return the first option that rules out leases as `name=value`, or "" if there is none.
+    """Return the first cluster option that disables fencing leases, as `name=value`, or "" if none does.
 
     Without fencing there is no wait to shorten, and some options require services to survive a loss of quorum.
     """

@@ -29,7 +29,10 @@ _STAMP = ("admin_epoch", "epoch", "cib-last-written", "update-origin", "update-c
 
 
 class SchedulerInputPreparer:
-    """Prepares scheduler inputs in place, and caches the costly analysis of the latest configuration."""
+    """Adjusts the scheduler's copy of the CIB so that eligible resources can fail over before fencing.
+
+    The costly analysis of the latest configuration is cached.
+    """
 
     def __init__(self) -> None:
         self._stamp: tuple[str | None, ...] = ()
@@ -55,10 +58,10 @@ class SchedulerInputPreparer:
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
-        """Set requires=quorum on the resources that may fail over before fencing; return whether that applied.
+        """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
 
-        Nothing changes if any possibly unclean node is missing from `silent` (ids of nodes with an expired lease),
-        because that node may still be running resources.
+        Returns whether that was allowed. Every possibly unclean node must be in `silent`, the ids of the nodes whose
+        fencing lease has expired, because any other may still be running resources.
         """
         if not silent or not is_true(cib.get("have-quorum")):
             return False
@@ -74,15 +77,14 @@ class SchedulerInputPreparer:
         return True
 
     def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
-        """Return the histories, on lost nodes, of resources that are now running or starting elsewhere.
+        """Return the stale operation histories that lost nodes have for resources which are now active elsewhere.
 
-        With these histories the scheduler would consider a resource multiply active. A DC elected after the loss may
-        not know which leases expired, or leases may have been disabled since. It would then restart the healthy
-        resource after fencing, or stop it until then. A multiply active resource also has no stickiness. If the
-        histories show a stop, the scheduler leaves the resource alone and starts nothing because of them.
+        The scheduler would consider these resources multiply active: they would lose their stickiness, and be restarted
+        after fencing or stopped until then. This also applies if a new DC does not know which leases expired, or leases
+        have since been disabled. Rewritten as stopped, the histories cause no action.
 
-        returning: ids of lost nodes that are members again, but have no controller yet to report their resources. This
-        excludes a node where only the controller died, because its resources really are running.
+        `returning` holds the ids of lost nodes that are members again, but have no controller yet to report their
+        resources. It excludes a node where only the controller died, because its resources really are running.
         """
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:
@@ -99,7 +101,10 @@ class SchedulerInputPreparer:
         return [each for each in gone if each.get("id") in here]
 
     def learn(self, cib: _Element) -> None:
-        """Analyse the CIB's configuration if it has changed, so that later scheduler runs need not wait for that."""
+        """Compute and cache which resources may fail over before fencing, if the configuration has changed.
+
+        Later scheduler runs then need not wait for this analysis.
+        """
         stamp = tuple(cib.get(name) for name in _STAMP)
         if stamp == self._stamp:
             return
@@ -114,9 +119,9 @@ class SchedulerInputPreparer:
 
 
 def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:
-    """Yield the ids of the given resources that do not set `requires`.
+    """Yield the ids of the given resources that do not set the `requires` meta attribute.
 
-    If that holds for all members of a group or clone, its id is yielded instead.
+    A group or clone whose members all qualify is yielded in place of its members.
     """
     configuration = cib.find("configuration")
     if configuration is None or not ids:

@@ -19,7 +19,7 @@ _Pair = tuple[str | None, str | None]  # (first, then), with ids as written in c
 
 @dataclass
 class Sequences:
-    """The stop order and same-node start prerequisites of primitives, keyed by id."""
+    """Records for each primitive which resources stop after it, and which must start before it on its node."""
 
     # The primitives that stop directly after this one. Asymmetrical orders do not count.
     below: dict[str, set[str]] = field(default_factory=dict)
@@ -29,7 +29,7 @@ class Sequences:
 
     @classmethod
     def of(cls, cib: _Element) -> Sequences:
-        """Derive the ordering from a CIB. It is empty if the CIB has no configuration."""
+        """Derive the resources' start and stop order from a CIB. It is empty if the CIB has no configuration."""
         found, configuration = cls(), cib.find("configuration")
         if configuration is None:
             return found
@@ -82,7 +82,10 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
 
 
 def _group_pairs(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
-    """Yield each pair of consecutive group members, skipping groups that may disable a given meta attribute."""
+    """Yield the ids of each pair of consecutive members of the resource groups.
+
+    `meta` names a group option, `ordered` or `collocated`; groups in which it may be false are skipped.
+    """
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))

@@ -49,9 +49,9 @@ def is_member(state: _Element) -> bool:
 
 
 def is_joining(state: _Element) -> bool:
-    """Return whether a node is in the membership but is still expected to complete its join with the DC.
+    """Return whether a node is a cluster member that has yet to finish joining the DC.
 
-    It is expected to if its controller is online or its expected state is unknown.
+    It counts only if its controller is online or its expected state is unknown.
     """
     awaited = _is_flag_set(state, "crmd") or (state.get("expected") is None and not _is_flag_set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"

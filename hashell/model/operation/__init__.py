@@ -37,7 +37,7 @@ PENDING: Final = OperationResult(OcfCode.UNKNOWN, ExecStatus.PENDING)
 
 
 def effective_rc(rc: int) -> int:
-    """Map a degraded exit code to its healthy equivalent."""
+    """Map the OCF "degraded" exit codes to their healthy equivalents; return other codes unchanged."""
     return int(_DEGRADED.get(rc, rc))
 
 

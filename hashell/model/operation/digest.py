@@ -14,7 +14,7 @@ _NOT_DIGESTED = frozenset({"id", "crm_feature_set", "op-digest", "on_node", "on_
 
 
 def select_digest_parameters(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
-    """Return the parameters that a digest covers: the agent's own, and the timeout of a recurring operation."""
+    """Select the parameters for an operation digest: the agent's own, plus a recurring operation's timeout."""
     return {
         name: value
         for name, value in parameters.items()

@@ -32,17 +32,17 @@ _COPIED = (
 
 
 def read_output(entry: etree._Element) -> str:
-    """Return the output excerpt of an `lrm_rsc_op`, unless it is left over from an earlier run."""
+    """Return the agent output saved in an operation history entry, unless it is left over from an earlier run."""
     return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
 
 
 def read_reason(entry: etree._Element) -> str:
-    """Return the exit reason of an `lrm_rsc_op` with the most relevant output, as one line."""
+    """Summarize a failed operation's history entry in one line: its exit reason and the most relevant output."""
     return summarize(entry.get("exit-reason", ""), read_output(entry))
 
 
 def read_failure(entry: etree._Element, node: str) -> Event:
-    """Convert the `lrm_rsc_op` of a failure to an event, dated at the end of the operation."""
+    """Convert a failed operation's history entry to a cluster event, dated at the end of the operation."""
     action, interval = entry.get("operation", ""), integer_of(entry, "interval")
     resource = entry.get("operation_key", "").removesuffix(f"_{action}_{interval}")
     rc, status, duration = (integer_of(entry, name) for name in ("rc-code", "op-status", "exec-time"))

@@ -66,7 +66,9 @@ class AgentTraits:
 
 
 def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_id: str = "") -> list[etree._Element]:
-    """Build the `<lrm_rsc_op>` elements for a result: one, or two for a failed non-recurring operation.
+    """Build the CIB history entries (`<lrm_rsc_op>`) that record an operation's result.
+
+    A failed non-recurring operation gets two entries, any other result one.
 
     Empty and informational attributes are always written, although they make up an eighth of a large CIB. The CIB
     merges the update into the entry with the same id, where a stale exit reason or origin would otherwise remain, and
@@ -150,7 +152,7 @@ def is_from_failover_plan(op: Operation) -> bool:
 
 
 def node_history(node_id: str, node: str, origin: str, resource: etree._Element) -> etree._Element:
-    """Wrap one `<lrm_resource>` in a `<node_state>` update."""
+    """Build the `<node_state>` element that updates one resource's operation history in the CIB."""
     state = etree.Element("node_state", id=node_id, uname=node)
     state.set("crm-debug-origin", origin)
     resources = etree.SubElement(etree.SubElement(state, "lrm", id=node_id), "lrm_resources")
@@ -178,9 +180,9 @@ def has_failed(resource: etree._Element) -> bool:
 
 
 def drop_resolved_failure(history: etree._Element) -> None:
-    """Remove the last failure from the history of a starting resource, in a scheduler input.
+    """Remove an already resolved failure from the scheduler's copy of a starting resource's history.
 
-    The resource was stopped, so the failure is resolved, but the start has overwritten the record of that stop.
+    The resource was stopped after it failed, but the new start has overwritten the record of that stop.
     """
     for entry in [entry for entry in history if entry.get("id") == f"{history.get('id')}_last_failure_0"]:
         history.remove(entry)
@@ -196,7 +198,7 @@ def was_promoted(resource: etree._Element) -> bool:
 
 
 def may_be_promoted(resource: etree._Element) -> bool:
-    """Return False only if an `<lrm_resource>` proves that the resource is neither promoted nor being promoted."""
+    """Return whether a resource may be promoted or being promoted: True unless its history proves otherwise."""
     single = [entry for entry in resource if not integer_of(entry, "interval")]
     last = [entry for entry in single if "_last_failure_" not in entry.get("id", "")]
     return not last or was_promoted(resource) or has_failed(resource) or not all(map(_leaves_unpromoted, last))

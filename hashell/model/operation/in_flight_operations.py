@@ -55,9 +55,10 @@ class UnfinishedOperation(NamedTuple):
 
     @property
     def counts_as_down(self) -> bool:
-        """Whether a resource that is still stopping is reported as stopped, because the fencing lease blocks it.
+        """Whether the operation history already shows the resource as stopped, although its stop is still running.
 
-        It may already run elsewhere, and only its own node waits for the stop.
+        This is done when the fencing lease blocks the resource's traffic. It may already run elsewhere, and only its
+        own node waits for the stop.
         """
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
 
@@ -97,12 +98,15 @@ def has_ended(marked: _Element, task: str) -> bool:
 
 
 def find_stops_delaying_join(cib: _Element, node: str) -> tuple[str, ...]:
-    """Return the resources, blocked by the fencing lease, that must finish stopping before a node joins."""
+    """Return the resources that must finish stopping on a node before it can join the DC.
+
+    They are already reported as stopped, because the fencing lease blocks their traffic.
+    """
     return tuple(one.resource for one in find_unfinished_operations(cib) if one.node == node and one.counts_as_down)
 
 
 def add_pending_entries(cib: _Element) -> list[UnfinishedOperation]:
-    """Add a pending history entry to a CIB copy for each unfinished operation, and return those operations."""
+    """Record the operations that are still running as pending in a CIB copy's history, and return them."""
     found = [one for one in find_unfinished_operations(cib) if not one.counts_as_down]
     for one in found:
         key = f"{one.resource}_{one.task}_0"

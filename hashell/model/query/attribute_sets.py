@@ -39,9 +39,10 @@ class SetReader:
         self.has_removed = False  #: whether a `#default` value was applied
 
     def read(self, owners: Iterable[_Element], settings: Settings) -> Settings:
-        """Add the attribute values of the given elements to `settings`, at lower precedence, and return it.
+        """Collect the name/value pairs of CIB elements into the `settings` dictionary, and return it.
 
-        The elements' sets are ranked together: by score, and the later one first among equal scores.
+        Values already in it take precedence. The attribute sets of all elements are ranked together: by score, and the
+        later one first among equal scores.
         """
         sets = [(block, owner) for owner in owners for block in self._references.children(owner, self._tag)]
         if len(sets) > 1:

@@ -46,7 +46,7 @@ class Attributes(Mapping[str, str]):
         return len(self._settings)
 
     def flag(self, name: str, *, default: bool = False) -> bool:
-        """Return a boolean in any of its spellings, or `default` if it is unset or invalid."""
+        """Return an attribute's value as a boolean, or `default` if it is unset or invalid."""
         value = boolean(self.get(name))
         return default if value is None else value
 
@@ -72,9 +72,9 @@ class Attributes(Mapping[str, str]):
         return [name for name, settings in self._settings.items() if any(each.conditional for each in settings)]
 
     def source(self, name: str) -> _Element | None:
-        """Return the element that holds the effective value, or None if the name is unset."""
+        """Return the XML element that defines an attribute's effective value, or None if the attribute is unset."""
         return self._settings[name][0].source if name in self._settings else None
 
     def sources(self) -> list[_Element]:
-        """Return the elements that hold the effective values."""
+        """Return, for each attribute, the XML element that defines its effective value."""
         return [settings[0].source for settings in self._settings.values()]

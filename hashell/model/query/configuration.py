@@ -50,7 +50,7 @@ class CibQuery:
         return list(self._references.children(parent, tag))
 
     def rules(self, owner: _Element) -> list[_Element]:
-        """Return the rules anywhere inside an element and those that they refer to, each once."""
+        """Return all rules nested in a CIB element, following `id-ref` references and omitting duplicates."""
         found: dict[_Element, None] = {}
         pending = list(owner.iter("rule"))
         for element in pending:
@@ -95,7 +95,10 @@ class CibQuery:
         return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
 
     def own_names(self, owner: _Element, tag: str) -> list[str]:
-        """Return the attribute names in an element's own and referenced sets of one kind, even if not in effect."""
+        """Return the names of the attributes set on an element itself, even those that are not in effect.
+
+        `tag` is the kind of attribute set, such as `meta_attributes`. `id-ref` references are followed.
+        """
         pairs = (pair for block in self.children(owner, tag) for pair in block.iterchildren("nvpair"))
         named = (pair if pair.get("name") else self.resolve(pair) for pair in pairs)
         return [pair.get("name", "") for pair in named if pair is not None]

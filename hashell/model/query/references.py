@@ -17,7 +17,7 @@ class References:
         self._index: dict[str, dict[str | None, _Element]] = {}
 
     def find(self, tag: str, id: str) -> _Element | None:
-        """Return the element with this tag and id. A missing or outdated entry rebuilds the tag's index."""
+        """Return the CIB element with this tag and id, or None. The lookup index is rebuilt on a miss or if stale."""
         found = self._index.get(tag, {}).get(id)
         if found is not None and found.get("id") == id and self._root in found.iterancestors():
             return found

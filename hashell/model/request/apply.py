@@ -23,7 +23,10 @@ from hashell.model.schema import is_valid, schema_rank, upgrade_target
 
 @dataclass(frozen=True, slots=True)
 class OperationKind:
-    """The properties of a CIB operation (docs/reference/daemons.md 2.2)."""
+    """Flags that describe a type of CIB operation, such as whether it modifies the CIB or is privileged.
+
+    See docs/reference/daemons.md 2.2.
+    """
 
     modifies: bool = False
     privileged: bool = False
@@ -62,7 +65,7 @@ OPERATIONS: tuple[tuple[str, OperationKind], ...] = (
 
 
 def operation_kind(op: str) -> OperationKind | None:
-    """Return the properties of a CIB operation, or None if it is unknown."""
+    """Return the flags of a CIB operation type, such as whether it modifies the CIB, or None if it is unknown."""
     return next((kind for name, kind in OPERATIONS if name == op), None)
 
 
@@ -135,9 +138,9 @@ class CibRequest:
 
 @dataclass(frozen=True, slots=True)
 class CibOutcome:
-    """The result of a request. `document` is the resulting CIB: the same object if nothing changed.
+    """The result of a CIB request: its return code, the resulting CIB, and any output and patchset.
 
-    `reason` gives details of an error beyond its code.
+    `document` is the original CIB object if nothing changed. `reason` gives details of an error beyond its code.
     """
 
     rc: int
@@ -172,7 +175,7 @@ def perform_query(cib: etree._Element, request: CibRequest, around: RequestConte
 
 
 def perform(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
-    """Execute a modifying request on a copy of the CIB. The caller must activate the result.
+    """Execute a write request on a copy of the CIB. The caller must make that copy the current CIB.
 
     These are steps 1 to 10 of docs/reference/daemons.md 2.4.
     """

@@ -125,7 +125,7 @@ def find_like(where: etree._Element, payload: etree._Element) -> etree._Element 
 
 
 def merge(target: etree._Element, payload: etree._Element, options: CallOption) -> None:
-    """Recursively merge the payload's attributes and children into `target`, without removing anything.
+    """Recursively merge a request's XML into a CIB element, without removing attributes or children.
 
     As in Pacemaker, score increments apply only to existing elements and are stored literally in new ones.
     """
@@ -161,9 +161,10 @@ def child_like(parent: etree._Element, child: etree._Element) -> etree._Element 
 
 
 def create(cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None) -> Result:
-    """Append the payload to its section. Return EEXIST with a `<failed>` listing if the element already exists.
+    """Execute a CIB create request: append its XML to the given section.
 
-    As in Pacemaker, the XPath option is ignored, and an unknown section name means the root.
+    Returns EEXIST with a `<failed>` listing if an element already exists. As in Pacemaker, the XPath option is ignored,
+    and an unknown section name means the root.
     """
     payload = extract_section(data, section)
     if section in (None, "", "all", "cib") or (payload is not None and payload.tag == "cib"):
@@ -199,7 +200,10 @@ def _failed_update(element: etree._Element, operation: str, rc: int) -> etree._E
 
 
 def delete(cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None) -> Result:
-    """Remove the first element that has the payload's name and attributes; success also when there is none."""
+    """Execute a CIB delete request: remove the first element that matches its XML in tag and attributes.
+
+    The request succeeds even if nothing matches.
+    """
     if options & CallOption.XPATH:
         return _delete_xpath(cib, section or "", options)
     payload = extract_section(data, section)
@@ -217,7 +221,7 @@ def delete(cib: etree._Element, section: str | None, options: CallOption, data: 
 
 
 def find_with(where: etree._Element, criterion: etree._Element) -> etree._Element | None:
-    """Return the first descendant with the criterion's tag and attribute values, ignoring the values' case."""
+    """Return the first descendant that matches a sample element's tag and attributes, ignoring case in values."""
     wanted = [(name, value.lower()) for name, value in attributes(criterion).items()]
     for node in where.iterdescendants(criterion.tag):
         if all(node.get(name, "").lower() == value and name in node.attrib for name, value in wanted):
@@ -262,9 +266,10 @@ class ReplaceResult:
 def replace(
     cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None, digest: str | None
 ) -> ReplaceResult:
-    """Replace the whole CIB, or the matching element, with the payload.
+    """Execute a CIB replace request: substitute its XML for the whole CIB or for the matching element.
 
-    The code is OLD_DATA for a `<cib>` that is older than the current one, or whose version 2 digest is not `digest`.
+    The result code is OLD_DATA for a `<cib>` that is older than the current one, or whose version 2 digest differs from
+    the given one.
     """
     if options & CallOption.XPATH:
         return _replace_xpath(cib, section or "", options, data)

@@ -23,9 +23,10 @@ def execute_request(cib: etree._Element, request: CibRequest, around: RequestCon
 
 
 def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome | None:
-    """Execute a status-only request in place, or return None if the fast path does not apply.
+    """Execute a request that changes only the CIB's status section, without copying the CIB.
 
-    The outcome's document is `cib`. It has changed if and only if there is a patchset and the code is 0.
+    Returns None if the request needs the general path. The CIB has changed if and only if the result has a patchset and
+    its code is 0.
     """
     status = cib.find("status")
     if status is None or acl.applies_to(cib, request.user):
@@ -52,7 +53,7 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestC
 
 
 def _modify_single_path(cib: etree._Element, status: etree._Element, request: CibRequest) -> CibOutcome | None:
-    """Apply a modification whose payload is a single path of nested elements, or return None if it is not.
+    """Apply a CIB status update in place if each of its XML elements has at most one child; else return None.
 
     Operation results have this form. Sibling elements are neither copied nor compared, so thousands of them cost
     little.
@@ -145,7 +146,10 @@ def _parts(request: CibRequest) -> list[CibRequest] | None:
 
 
 def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> list[etree._Element] | None:
-    """Return the status elements that contain all of a request's changes, or None if the fast path does not apply."""
+    """Return the subtrees of the CIB status section that a request may change.
+
+    Returns None if the request cannot be executed in place.
+    """
     if part.options & CallOption.XPATH:
         if part.op != "cib_delete":
             return None
@@ -167,7 +171,7 @@ def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> li
 
 
 def _narrow(target: etree._Element, data: etree._Element) -> etree._Element:
-    """Return the innermost element of `target` that contains all changes that the payload makes."""
+    """Return the smallest subtree of a CIB element that contains every change a modify request would make."""
     while True:
         children = [child for child in data if isinstance(child.tag, str)]
         if len(children) != 1 or any(target.get(k) != v for k, v in attributes(data).items()):
@@ -212,7 +216,7 @@ class _StatusUpdate:
         return rc
 
     def count(self) -> None:
-        """Increment num_updates if the transaction's last command changed anything."""
+        """Increment the CIB's `num_updates` version counter if the transaction's latest request changed anything."""
         if self._effective:
             self._cib.set("num_updates", str(counter(self._cib, "num_updates") + 1))
 

@@ -162,7 +162,7 @@ class Shape:
 
 @cache
 def shapes(version: tuple[int, int]) -> dict[str, Shape]:
-    """Return the element definitions of schema `version` (major, minor), keyed by tag."""
+    """Return the attributes and children that a CIB schema version (major, minor) allows, by element tag."""
     attributes, children = dict(_ATTRIBUTES), dict(_CHILDREN)
     if version < (4, 0):
         attributes = {k: v.replace(ROLES, OLD_ROLES) for k, v in {**attributes, **_OLD_ATTRIBUTES}.items()}
@@ -180,5 +180,8 @@ def _attributes(text: str) -> dict[str, Attribute]:
 
 
 def _children(text: str) -> dict[str, str]:
-    """Parse child entries into a mapping from tag to cardinality: '*', '+', '!' or ''."""
+    """Parse a schema table's list of allowed child elements into a mapping from tag to cardinality.
+
+    The cardinality is '*' (any number), '+' (one or more), '!' (exactly one) or '' (at most one).
+    """
     return {entry.rstrip("*+!"): entry[-1] if entry[-1] in "*+!" else "" for entry in text.split()}

@@ -63,7 +63,10 @@ _ENDS: dict[str, tuple[str, ...]] = {
 
 
 def strict_problems(cib: _Element) -> list[CibProblem]:
-    """Return invalid enumerated values and attribute combinations in document order, for 3.x and 4.x schemas."""
+    """Return a CIB's errors in enumerated values and attribute combinations, in document order.
+
+    Only the 3.x and 4.x schemas are checked.
+    """
     schema = cib.get("validate-with") or ""
     configuration = cib.find("configuration")
     if configuration is None or not schema.startswith(("pacemaker-3.", "pacemaker-4.")):

@@ -17,7 +17,10 @@ def natural_sort_key(name: str) -> list[tuple[int, str]]:
 
 
 def suggest_node(name: str, nodes: Collection[str]) -> str:
-    """Return a "did you mean" hint for a similar node name with the same numbers, or "" if there is none."""
+    """Return a "did you mean" hint for a misspelt node name, or "" if no node is similar.
+
+    Numbers in the name must match, so node2 is never suggested for node3.
+    """
     alike = [node for node in nodes if _NUMBER.findall(node) == _NUMBER.findall(name)]
     near = closest_match(name.lower(), alike, 0.75)
     return f"did you mean {near}?" if near else ""

@@ -61,7 +61,7 @@ def summarize(reason: str, excerpt: str) -> str:
 
 
 def find_further_lines(summary: str, excerpt: str) -> tuple[str, ...]:
-    """Return the output lines to show below a failure summary: all, or none if it already quotes them all."""
+    """Return the lines of a failed program's output, or nothing if the failure summary already quotes them all."""
     lines = tuple(excerpt.splitlines())
     return () if all(_strip_label(line) in summary for line in lines) else lines
 

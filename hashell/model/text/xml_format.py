@@ -79,7 +79,10 @@ def compact(element: etree._Element, omit: frozenset[str] = frozenset()) -> str:
 
 
 def _write(element: etree._Element, write: _Writer, omit: frozenset[str], level: int | None = None) -> None:
-    """Serialize an element to `write`. level: the indentation level, or None for the compact form."""
+    """Serialize an XML element recursively, passing the text to the `write` callback.
+
+    `level` is the indentation depth, or None for output without white space.
+    """
     lead, end, below = ("", "", None) if level is None else ("  " * level, "\n", level + 1)
     if not isinstance(element.tag, str):
         if isinstance(element, etree._Comment):

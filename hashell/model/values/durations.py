@@ -41,7 +41,10 @@ def is_same_duration(one: str | None, other: str | None) -> bool:
 
 
 def iso_seconds(text: str) -> int | None:
-    """Parse an ISO 8601 duration into seconds. As in Pacemaker, days and years count from 1, so P1D is 0."""
+    """Parse an ISO 8601 duration into seconds, or return None if it is invalid.
+
+    It reproduces a Pacemaker quirk: days and years count as one less than written, so P1D is 0 seconds.
+    """
     years = months = days = seconds = 0
     rest, after_t = text[1:], False
     if not rest:

@@ -30,7 +30,7 @@ def sorted_blocks(parent: _Element, tag: str, always_first: str | None = None) -
 
 
 def block_pairs(block: _Element) -> list[tuple[str, str]]:
-    """Return a block's (name, value) pairs in document order, with references resolved."""
+    """Return an attribute set's (name, value) pairs in document order, with `id-ref` references resolved."""
     holder = block
     for child in block.iterchildren("*"):
         if child.tag == "attributes":
@@ -66,5 +66,8 @@ def apply_blocks(blocks: list[Block], context: Context, table: dict[str, str]) -
 def expand(
     parent: _Element, tag: str, context: Context, table: dict[str, str], always_first: str | None = None
 ) -> None:
-    """Add an element's effective attributes of one kind to a dictionary, keeping existing entries."""
+    """Evaluate an element's attribute sets, such as `meta_attributes`, and add their values to a dictionary.
+
+    Entries already in the dictionary take precedence.
+    """
     apply_blocks(sorted_blocks(parent, tag, always_first), context, table)

@@ -31,7 +31,7 @@ class PatternError(ValueError):
 
 
 class Match(Protocol):
-    """The result of a successful search."""
+    """The result of a successful regular expression search."""
 
     def group(self, number: int = 0, /) -> str | None: ...
 
@@ -39,7 +39,7 @@ class Match(Protocol):
 
 
 class Pattern(Protocol):
-    """A compiled expression."""
+    """A compiled regular expression."""
 
     def search(self, text: str, /) -> Match | None: ...
 
@@ -150,7 +150,7 @@ class _Translation:
         return _ESCAPES.get(char) or _literal(char)
 
     def _interval(self) -> str:
-        """Translate the repetition count after `{`: `n}`, `n,}`, `,m}` or `n,m}`."""
+        """Translate a POSIX regex repetition count (`{n}`, `{n,}`, `{,m}` or `{n,m}`) into RE2 syntax."""
         end = self._text.find("}", self._at)
         if end < 0:
             raise PatternError("a brace is not closed")
@@ -163,7 +163,7 @@ class _Translation:
         return f"{{{low},}}" if comma and not most else f"{{{low},{high}}}"
 
     def _bracket(self) -> str:
-        """Translate the bracket expression after `[`, in which a backslash is literal."""
+        """Translate a POSIX regex bracket expression, in which a backslash is literal, into RE2 syntax."""
         items: list[str] = []
         start = "[^" if self._text.startswith("^", self._at) else "["
         self._at += len(start) - 1

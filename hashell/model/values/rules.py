@@ -59,7 +59,7 @@ def resolve(element: _Element) -> _Element | None:
 
 
 def substitute(text: str, match: patterns.Match | None) -> str:
-    """Replace `%0` to `%9` in the text with the groups of `match`, if there is a match."""
+    """Replace `%0` to `%9` in a text with the groups of a regular expression match, if one is given."""
     if match is None or "%" not in text:
         return text
 
@@ -71,7 +71,10 @@ def substitute(text: str, match: patterns.Match | None) -> str:
 
 
 def evaluate(rule: _Element, context: Context, within: tuple[_Element, ...] = ()) -> bool:
-    """Return whether a rule is satisfied. A circular reference to an enclosing rule (`within`) is false."""
+    """Return whether a CIB rule is satisfied.
+
+    `within` lists the enclosing rules, so that a circular reference evaluates to false.
+    """
     resolved = resolve(rule)
     if resolved is None or not resolved.get("id") or resolved in within:
         return False

@@ -16,7 +16,10 @@ _NO_HEALTH: Mapping[str, int] = {"red": 0, "yellow": 0, "green": 0}
 
 
 def parse_score(text: str | None, health: Mapping[str, int] = _NO_HEALTH) -> int | None:
-    """Parse a score, or return None if it is invalid. `health` gives the values of red, yellow and green."""
+    """Parse a score, or return None if it is invalid.
+
+    `health` maps the node health keywords red, yellow and green to their scores.
+    """
     if text is None:
         return 0
     word = _WORDS.get(text)

@@ -51,7 +51,10 @@ class _View:
 
 
 class AddressActions:
-    """In-process IPaddr2 actions. `run` returns None when the agent must handle the job."""
+    """Starts, stops and monitors virtual IPs in-process, instead of running the IPaddr2 agent.
+
+    `run` returns None for an action that the real agent must handle.
+    """
 
     def __init__(self, calls: KernelCalls) -> None:
         self._calls = calls
@@ -100,10 +103,11 @@ class AddressActions:
         return None
 
     async def _announce(self, view: _View) -> bool:
-        """Announce the address and wait for duplicate address detection. Return False on a duplicate or timeout.
+        """Announce a new virtual IP to the network, and wait for IPv6 duplicate address detection.
 
-        An optimistic address is announced before detection ends. That is safe within the cluster, because its previous
-        holder has stopped it or is blocked by the fencing lease.
+        Returns False on a duplicate or timeout. With optimistic detection, the address is announced before detection
+        ends. That is safe within the cluster, because its previous holder has stopped it or is blocked by the fencing
+        lease.
         """
         placed, announced = view.wanted, False
         loop = asyncio.get_running_loop()
@@ -200,7 +204,7 @@ def _interface_addresses(kernel: Netlink, placed: AssignedAddress) -> list[Assig
 
 
 def _inspect(kernel: Netlink, wanted: AddressRequest) -> _View | None:
-    """Determine the address's interface and current state, or return None to defer to the agent."""
+    """Look up a virtual IP's network interface and current state, or return None to fall back to IPaddr2."""
     card = kernel.card(wanted.card) if wanted.card else None
     present = kernel.addresses(wanted.address.version)
     placed = choose_assignment(wanted, card, kernel.routes(wanted.address.version), present)

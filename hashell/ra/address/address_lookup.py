@@ -1,6 +1,6 @@
-"""The address and interface that an agent job refers to, derived from its parameters.
+"""Lookup of the virtual IP and network interface that a resource action manages, from its parameters.
 
-The lease guard needs them even when the agent itself adds the address.
+The fencing lease needs them even when the agent itself adds the address.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ class Target:
 
 
 def find_target(job: AgentJob) -> Target | None:
-    """Return the job's virtual IP, or None if it has none, or one on loopback or in another network namespace."""
+    """Return the virtual IP and network interface that a resource action manages, or None.
+
+    Loopback addresses and those in another network namespace are ignored.
+    """
     name = ADDRESSES.get(job.agent.type) if job.agent.provider in _PROVIDERS else None
     if name is None or job.params.get(NAMESPACE):
         return None

@@ -18,7 +18,7 @@ _ARP, _IPV6 = 0x0806, 0x86DD
 
 
 def frames(address: Address, hardware: bytes) -> list[tuple[int, bytes]]:
-    """Return the frames of one announcement, each with its EtherType."""
+    """Build the gratuitous ARP or IPv6 neighbour advertisement frames for an address, with their EtherTypes."""
     ip = address.packed
     if address.version == 4:
         start = b"\xff" * 6 + hardware + struct.pack("!HHHBB", _ARP, 1, 0x0800, 6, 4)
@@ -42,14 +42,14 @@ def _checksum(data: bytes) -> int:
 
 
 class Announcer:
-    """Sends and repeats address announcements over a raw socket."""
+    """Sends and repeats gratuitous ARP and IPv6 neighbour advertisements for virtual IPs over a raw socket."""
 
     def __init__(self) -> None:
         self._socket: socket.socket | None = None
         self._repeating: dict[Address, asyncio.Task[None]] = {}
 
     def prepare(self) -> None:
-        """Open the raw socket. Raises OSError without the required privilege."""
+        """Open the raw socket for announcing virtual IPs. Raises OSError without the required privilege."""
         # The socket stays open, because closing it takes up to 20 ms.
         self._socket = self._socket or socket.socket(socket.AF_PACKET, socket.SOCK_RAW | socket.SOCK_NONBLOCK, 0)
 
@@ -60,7 +60,7 @@ class Announcer:
             self._socket.close()
 
     def begin(self, address: Address, card: NetworkInterface, still_there: Callable[[], Awaitable[bool]]) -> None:
-        """Announce an address now, and repeat while it stays assigned."""
+        """Announce a virtual IP to its network now, and schedule repeats, which end early if it is removed."""
         self.end(address)
         self._send(address, card)
         self._repeating[address] = asyncio.create_task(self._repeat(address, card, still_there))

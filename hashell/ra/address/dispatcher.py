@@ -35,9 +35,9 @@ class AddressDispatcher:
     async def run(
         self, job: AgentJob, agent: Callable[[AgentJob], Awaitable[OperationResult]], defaults: Mapping[str, str] | None
     ) -> OperationResult:
-        """Execute an OCF action, in-process if possible and through `agent` otherwise.
+        """Execute an OCF action: in-process for a supported virtual IP, otherwise through the `agent` callback.
 
-        `defaults` are the agent's implied parameters. None means a custom agent, which is always executed.
+        `defaults` holds the agent's default parameter values. It is None for a custom agent, which is never bypassed.
         """
         about = find_target(job)
         if about is None:
@@ -93,7 +93,7 @@ def _timeout_result(job: AgentJob) -> OperationResult:
 
 
 def _interface_name(about: Target) -> str:
-    """Return the name of the address's interface, or ''. Blocks on the kernel."""
+    """Return the name of a virtual IP's network interface, or ''. This may block on a netlink call."""
     if about.card:
         return about.card
     try:

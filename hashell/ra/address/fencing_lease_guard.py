@@ -11,7 +11,7 @@ SILENCED = "silent since this node was out of the ring; it has to be started ane
 
 
 class NotCovered(Exception):
-    """The address must not be started on this node; the message gives the reason."""
+    """A virtual IP must not start on this node because the fencing lease refuses it; the message says why."""
 
 
 class AddressGuard(Protocol):
@@ -37,7 +37,7 @@ class AddressGuard(Protocol):
         ...
 
     def is_silenced(self, address: str) -> bool:
-        """Return whether an assigned address is blocked until its resource restarts."""
+        """Return whether the fencing lease blocks a virtual IP's traffic until its resource restarts."""
         ...
 
     def uncover(self, address: str) -> None:

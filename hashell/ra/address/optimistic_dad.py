@@ -18,7 +18,10 @@ _INTERFACE_SETTINGS = Path("/proc/sys/net/ipv6/conf")
 
 @contextmanager
 def use_optimistic_dad(card: str, wanted: AssignedAddress) -> Iterator[AssignedAddress]:
-    """Enable optimistic DAD during the block and yield the address to add. Falls back to normal DAD."""
+    """Enable optimistic IPv6 duplicate address detection on an interface for the duration of a `with` block.
+
+    Yields the address to add, flagged as optimistic, or unchanged if that mode cannot be used.
+    """
     if wanted.address.version == 4 or wanted.flags & NO_DAD:
         yield wanted
         return

@@ -42,7 +42,7 @@ _META, _OF_CLONES = "CRM_meta_", ("CRM_meta_clone", "CRM_meta_globally_unique")
 
 @dataclass(frozen=True, slots=True)
 class AddressRequest:
-    """A requested virtual IP. Fields that are 0 or '' are derived from its network."""
+    """The parsed IPaddr2 parameters of a virtual IP. Fields that are 0 or '' are derived from its network."""
 
     address: Address
     prefix: int = 0

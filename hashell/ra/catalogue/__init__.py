@@ -47,7 +47,7 @@ def _file_of(standard: str, provider: str) -> Mapping[str, Any]:
 
 
 def _parameters(standard: str, provider: str, agent: str) -> dict[str, list[str]]:
-    """Return an agent's catalogued parameters, its own before the shared ones."""
+    """Return an agent's parameters from the offline catalogue: its own, then those shared with other agents."""
     file = _file_of(standard, provider)
     entry = file["agents"].get(agent, {"parameters": {}})
     return {**entry["parameters"], **{name: file["shared"][name] for name in entry.get("shared", "").split()}}

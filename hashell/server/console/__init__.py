@@ -1,1 +1,1 @@
-"""The web console: static pages, and the documents that only these pages read."""
+"""The web console: its static pages, and the JSON endpoints that only these pages use."""

@@ -1,4 +1,4 @@
-"""The console's dependency graph document, with the same layout as in the terminal editor."""
+"""The JSON data for the web console's dependency graph, with the same layout as in the terminal editor."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ _VERBS = {"never": "banned:", "may": "allowed:", "by-rule": "placed"}
 
 
 def build_graph(cib: etree._Element | None) -> dict[str, Any]:
-    """Return the connected components of the constraint graph. Positions are columns and text rows."""
+    """Build the JSON data for the web console's constraint graph, split into connected components.
+
+    Positions are given as layout columns and text rows.
+    """
     configuration = cib.find("configuration") if cib is not None else None
     if configuration is None:
         return {"components": []}

@@ -28,9 +28,10 @@ _REPLICATED = ("clone", "promotable", "bundle")
 
 
 def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: bool = False) -> dict[str, Any]:
-    """Return the overview of a snapshot. The events supply the times at which its problems began.
+    """Build the JSON data for the web console's overview page from a snapshot of the cluster.
 
-    `restricted` means that ACLs have filtered the snapshot, so that what is missing from it proves nothing.
+    The events supply the times at which problems began. `restricted` means that ACLs have filtered the snapshot, so it
+    may be incomplete.
     """
     board = snapshot.board
     if restricted and snapshot.cib is not None and not has_history(snapshot.cib):
@@ -135,7 +136,10 @@ def _describe_node(node: NodeView, board: Board) -> dict[str, Any]:
 
 
 def _describe_resources(board: Board) -> Iterator[dict[str, Any]]:
-    """Yield the resources in tree order. Actions on an instance apply to its `target`, the clone or bundle."""
+    """Yield a JSON object for each resource on the web console's overview page, in tree order.
+
+    The key `target` names the resource that user actions apply to: for an instance, its clone or bundle.
+    """
     constrained = {constraint.resource for constraint in board.held}
     path: list[ResourceView] = []
     for view in board.resources:

@@ -1,4 +1,4 @@
-"""HTTP routes of the console: its public static files, and its documents, which need a login."""
+"""HTTP routes of the web console: its public static files, and its JSON endpoints, which need a login."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class _Document:
 
 
 async def _send(body: bytes, content_type: str, request: web.Request) -> web.Response:
-    """Return `body`, or status 304 if the client already has it."""
+    """Return an HTTP response with an ETag, or 304 Not Modified if the client's cached copy is current."""
     etag = hashlib.sha256(body).hexdigest()[:32]
     if any(known.value == etag for known in request.if_none_match or ()):
         response = web.Response(status=304)

@@ -16,7 +16,7 @@ _ABOUT_NODES = ("node", "fencing")
 
 
 def build_timeline(events: Sequence[Event]) -> dict[str, Any]:
-    """Group chronological events into episodes, newest first."""
+    """Group related cluster events, such as a node loss and its recovery, for the timeline; newest first."""
     episodes: list[list[Event]] = []
     for _, group in groupby(events, key=lambda event: event.when):
         simultaneous = list(group)
@@ -54,5 +54,8 @@ def _describe_episode(events: Sequence[Event]) -> dict[str, Any]:
 
 
 def _rank_as_title(event: Event) -> tuple[bool, ...]:
-    """Return a sort key that prefers a likely cause, such as a lost node, to its effects, such as a missing DC."""
+    """Return a sort key for choosing the event that titles a group of related events in the timeline.
+
+    A likely cause, such as a lost node, ranks before its effects, such as a missing DC.
+    """
     return not event.bad, event.kind not in ("node", "failure"), event.id is EventId.CONFIGURATION_CHANGED

@@ -58,7 +58,10 @@ async def apply_action(request: web.Request) -> web.Response:
 
 
 def _read_expected_plan(request: web.Request, expect: str) -> str:
-    """Return the plan id from If-Match or the body. An empty header, as from an unset variable, is an error."""
+    """Return the id of the change plan that the client reviewed, from If-Match or the request body.
+
+    An empty header, as from an unset shell variable, is an error.
+    """
     header = request.headers.get("If-Match", "*")
     if header == "*":
         return expect
@@ -78,7 +81,10 @@ async def _plan(request: web.Request, call: Callable[[api.Cluster], api.Plan]) -
 
 
 async def _change(request: web.Request, operation: str, call: Callable[[api.Cluster], api.Result]) -> web.Response:
-    """Make a change and log it. The worker thread logs, so that a cancelled request cannot lose the record."""
+    """Apply a requested cluster change, write its audit log entry, and return the HTTP response.
+
+    The worker thread logs, so that a cancelled request cannot lose the entry.
+    """
     token = authenticate(request).token
     record: dict[str, object] = {
         "token": token.name,

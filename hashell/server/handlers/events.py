@@ -21,7 +21,10 @@ HEARTBEAT_SECONDS = 2.0
 
 @dataclass(frozen=True)
 class Heartbeat:
-    """A sign of life in the event stream. While `stale` is true, the server does not know the cluster's state."""
+    """A keepalive event sent to event stream clients.
+
+    While `stale` is true, the server does not know the cluster's state.
+    """
 
     time: float
     node: str
@@ -91,7 +94,10 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
 
 
 async def _send(request: web.Request, response: web.StreamResponse, data: bytes) -> None:
-    """Write to the stream, disconnecting a client that does not read. Raises ConnectionError."""
+    """Send data to an event stream client, and disconnect it if the write times out.
+
+    Raises ConnectionError.
+    """
     try:
         async with asyncio.timeout(limits.CLIENT_SECONDS):
             await response.write(data)

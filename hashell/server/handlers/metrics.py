@@ -1,4 +1,4 @@
-"""The exporter's metrics, limited to what the caller may read."""
+"""The HTTP endpoint for Prometheus metrics, limited to what the client's ACLs allow."""
 
 from __future__ import annotations
 

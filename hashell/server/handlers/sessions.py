@@ -19,7 +19,10 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Session:
-    """The caller's token name, ACL user and permissions. With a cookie, POST and DELETE need `csrf_token`."""
+    """A client's login session: its token name, ACL user and permissions.
+
+    POST and DELETE requests that authenticate with a cookie must include `csrf_token`.
+    """
 
     name: str
     user: str

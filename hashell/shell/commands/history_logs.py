@@ -36,7 +36,10 @@ _LAST = 10  # number of events shown by default
 
 
 def session_records(session: Session) -> Records:
-    """Return the session's history records, by default the live cluster's, refreshed if they are stale."""
+    """Return the logs and scheduler inputs that the `history` commands analyse.
+
+    By default they come from the live cluster, and are fetched again when stale.
+    """
     found = session.history
     if isinstance(found, LiveRecords):
         refresh_records(session, found)
@@ -209,7 +212,10 @@ def log(session: Session, words: list[str]) -> None:
 
 
 def events(session: Session, words: list[str]) -> None:
-    """Print the latest events, `all` events, or their `log` lines, optionally only for the named nodes."""
+    """Print recent cluster events, optionally only for the named nodes.
+
+    The argument `all` prints every event, and `log` prints their log lines.
+    """
     if session.output.form == "text":
         _print_events(session, words)
         return
@@ -310,7 +316,10 @@ def _expand_failures(lines: list[LogLine]) -> Iterator[LogLine]:
 
 
 def _member_patterns(cib: etree._Element | None, word: str) -> list[str]:
-    """Return patterns for the primitives inside the resources that match `word`, or `[word]` if none matches."""
+    """Expand a resource name pattern to regular expressions for the primitives in the matching resources.
+
+    If no resource matches, return just the original pattern.
+    """
     whole = _pattern(rf"^(?:{word})$")
     out = []
     for element in cib.iterfind("configuration/resources//*[@id]") if cib is not None else ():

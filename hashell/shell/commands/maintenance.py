@@ -1,4 +1,4 @@
-"""Handlers of the maintenance level."""
+"""Handlers of the `maintenance` commands, which switch maintenance mode and run agent actions manually."""
 
 from __future__ import annotations
 

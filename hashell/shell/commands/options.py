@@ -1,4 +1,4 @@
-"""Handlers of the options level."""
+"""Handlers of the `options` commands, which show, set and save the user's preferences."""
 
 from __future__ import annotations
 

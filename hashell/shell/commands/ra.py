@@ -1,4 +1,4 @@
-"""Handlers of the ra level."""
+"""Handlers of the `ra` commands, which list, describe and validate resource agents."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The corosync level: the membership layer, whether hashell's or Corosync's."""
+"""Declarations of the `corosync` commands, which manage hashell's or Corosync's membership layer."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The help and the options of `report`."""
+"""The help text and option declarations of the `report` command."""
 
 from hashell.shell.command_options import Option
 

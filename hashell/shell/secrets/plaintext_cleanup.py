@@ -22,14 +22,17 @@ from hashell.settings import cache_dir
 
 @dataclass(frozen=True)
 class Exposure:
-    """A parameter that has become a secret: its name, the ids of its nvpairs, and its present and former values."""
+    """A resource parameter that was converted to a secret, and whose plaintext must be erased from files.
+
+    It holds the parameter's name, the ids of its nvpairs, and its present and former values.
+    """
 
     parameter: str
     pair_ids: Collection[str]
     values: Collection[str] = field(repr=False)
 
     def occurs_in(self, text: str) -> bool:
-        """Check whether a text has the parameter and one of its values, however they are quoted."""
+        """Return whether text contains a secret parameter's name and a plaintext value of it, ignoring quotes."""
         return self.parameter in text and any(_unquote(value) in _unquote(text) for value in self.values if value)
 
     def redact(self, change: Change) -> Change | None:
@@ -46,7 +49,10 @@ class Exposure:
 
 
 def erase_traces(exposure: Exposure, source: Source, environ: Mapping[str, str]) -> list[Path]:
-    """Clean the rollback record, drafts, prompt history, crash files and cached logs. Return the paths that failed."""
+    """Erase a secret's plaintext from the user's local files, and return the paths where that failed.
+
+    These are the rollback log, configuration drafts, prompt history, crash files and cached logs.
+    """
     cache, record = cache_dir(environ), Record(source, environ)
     drafts = (record.path.parent.parent / "drafts").glob(f"{record.path.stem}*")
     cleaners: dict[Path, Callable[[Path], None]] = {
@@ -71,7 +77,10 @@ def _unquote(text: str) -> str:
 
 
 def _clean_draft(exposure: Exposure, path: Path) -> None:
-    """Redact a draft, but never discard it: it is the user's uncommitted work."""
+    """Redact a secret in a saved configuration draft.
+
+    The draft is never deleted, because it is the user's uncommitted work.
+    """
     draft = change_from_xml(parse(read_owned_file(path)))
     exposure.redact(draft)
     text = compact(change_to_xml(draft))

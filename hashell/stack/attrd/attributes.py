@@ -53,11 +53,11 @@ class Attribute:
         return [host for host in self.written if self.value(host) is None]
 
     def value(self, host: str) -> Value | None:
-        """Return a node's value entry, or None. Node names are case-insensitive."""
+        """Return the record of this attribute's value on a node, or None. Node names are case-insensitive."""
         return self.values.get(host.lower())
 
     def entry(self, host: str) -> Value:
-        """Return a node's value entry, creating it if needed."""
+        """Return the record of this attribute's value on a node, creating it if needed."""
         return self.values.setdefault(host.lower(), Value(host))
 
     def text(self, host: str) -> str | None:
@@ -81,7 +81,7 @@ class AttributeTable:
         return self._attributes.get(name)
 
     def make(self, name: str, source: etree._Element) -> Attribute:
-        """Return the named attribute, creating it with the settings in message `source` if needed."""
+        """Return the named node attribute, creating it from an update message's settings if it is new."""
         found = self._attributes.get(name)
         if found is None:
             found = Attribute(
@@ -112,7 +112,7 @@ class AttributeTable:
         return found is None or found.text(host) in (None, "", "0")
 
     def drop_host(self, host: str) -> None:
-        """Forget all values of a node that left."""
+        """Remove from memory all attribute values of a node that left the cluster."""
         for attribute in self._attributes.values():
             attribute.values.pop(host.lower(), None)
 
@@ -121,7 +121,7 @@ class AttributeTable:
         return [attribute.name for attribute in self._attributes.values() if attribute.value(host)]
 
     def hosts(self) -> list[str]:
-        """Return all nodes that have a value, in order of first appearance."""
+        """Return the names of all nodes that have an attribute value, in order of first appearance."""
         return list(dict.fromkeys(v.host for a in self._attributes.values() for v in a.values.values()))
 
     def protocol(self) -> int:
@@ -141,7 +141,7 @@ def parse_dampening(text: str | None) -> float:
 
 
 def expand(old: str | None, value: str | None) -> str | None:
-    """Apply `value++` or `value+=N` to the old value; return any other value unchanged."""
+    """Return an attribute's new value, evaluating the increments `value++` and `value+=N` against the old one."""
     if value == "value++":
         amount = "1"
     elif value is not None and value.startswith("value+="):

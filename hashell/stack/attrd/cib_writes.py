@@ -43,7 +43,7 @@ class CibWrites:
         self._connected = False
 
     def write(self, attribute: Attribute, ids: Mapping[str, str]) -> list[Effect]:
-        """Write an attribute to the CIB, unless a write is pending, in which case another follows it.
+        """Start writing a node attribute to the CIB, or defer that until its previous write has finished.
 
         `ids` maps lower-case node names to node ids.
         """
@@ -84,7 +84,7 @@ class CibWrites:
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def swept_too_much(self, number: int, rc: int) -> bool:
-        """Return whether a just-completed deletion of stale attributes may have removed a newly set one."""
+        """Return whether a cleanup of stale node attributes in the CIB may have deleted one set in the meantime."""
         host, spared = self._spared.pop(number, ("", []))
         if not host or rc == Rc.ENOTCONN:
             return False
@@ -102,25 +102,25 @@ class CibWrites:
         return number == self._look
 
     def _ask_for_remotes(self) -> list[Effect]:
-        """Query the CIB for remote nodes, because a name that is not a cluster node may be one."""
+        """Query the CIB for Pacemaker Remote nodes, to identify an unknown node name that has attributes."""
         self._last += 1
         self._question = self._last
         return [AskCib(self._last, "cib_query", REMOTE_NODES_XPATH, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
 
     def remotes(self, number: int, output: etree._Element | None) -> list[str] | None:
-        """Return the remote node names in a reply, or None if the reply is for another request."""
+        """Extract the Pacemaker Remote node names from a CIB query reply; return None for unrelated replies."""
         if number != self._question:
             return None
         return names_in([output, *output]) if output is not None else []
 
     def take_placed(self, ids: Mapping[str, str]) -> list[Attribute]:
-        """Return the attributes whose CIB write was deferred for a missing node id that is now known."""
+        """Return the node attributes that can now be written to the CIB because their node's id became known."""
         placed = self._unplaced & ids.keys()
         self._unplaced -= placed
         return [attribute for attribute in self._table if placed & {host.lower() for host in attribute.values}]
 
     def finished(self, number: int) -> Attribute | None:
-        """Mark a write as finished and return its attribute, or None if the write is no longer tracked."""
+        """Mark a node attribute's CIB write as finished and return the attribute, or None for an obsolete write."""
         attribute = self._table.get(self._names.pop(number, ""))
         if attribute is None or attribute.writing != number:
             return None

@@ -274,7 +274,7 @@ class AttrdCore:
         return effects
 
     def _apply(self, part: etree._Element, outer: etree._Element, now: float) -> list[Effect]:
-        """Apply one update from a peer: to the named node, or to all nodes if it names none."""
+        """Apply a peer's attribute update to the node that it names, or to all nodes if it names none."""
         name = part.get("attr_name") or outer.get("attr_name")
         task = part.get("task") or outer.get("task", "")
         if not name:
@@ -347,7 +347,7 @@ class AttrdCore:
         return self._send(response)
 
     def _send_sync_corrections(self) -> list[Effect]:
-        """Send the values that changed while this node's sync message was in transit."""
+        """Send peers the attribute values that changed while this node's sync message to them was in transit."""
         self._lists_under_way = max(0, self._lists_under_way - 1)
         if self._lists_under_way or not self._changed_meanwhile:
             return []

@@ -14,7 +14,7 @@ LEFTOVER = "hashell_leftover"
 
 
 def stamp(element: etree._Element, state: int, confirm: bool = False) -> etree._Element:
-    """Append the attributes that every peer message carries; `state` is the sender's election state."""
+    """Add the standard header fields, such as protocol version and election state, to an attrd peer message."""
     for name, value in (
         ("t", "attrd"),
         ("attr_version", PROTOCOL),
@@ -72,7 +72,7 @@ def build_stale_value_notice(attribute: Attribute) -> etree._Element:
 
 
 def entry(attribute: Attribute, value: Value) -> etree._Element:
-    """Build the sync entry for one value, including its attribute's settings."""
+    """Build the XML element that carries one node attribute value and its settings in a peer sync message."""
     element = etree.Element("attrd_add_value_xml", attr_name=attribute.name, attr_set_type=attribute.set_type)
     settings = {
         "attr_set": attribute.set_id or None,
@@ -98,7 +98,7 @@ def own_value(attribute: Attribute, host: str, node_id: str, text: str | None) -
 
 
 def confirmation(call_id: str) -> etree._Element:
-    """Build the message that confirms an update with a sync point to its sender."""
+    """Build the message that notifies a waiting peer that this node has applied its attribute update."""
     element = etree.Element("attrd_send_confirmation", task="confirm", src="pacemaker-attrd")
     element.set("call-id", call_id)
     return element

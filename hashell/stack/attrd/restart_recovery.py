@@ -32,7 +32,7 @@ def values_path(host: str) -> str:
 
 
 def leftovers_path(host: str, names: Iterable[str]) -> str:
-    """Return the XPath of a node's transient attributes other than `names`."""
+    """Return an XPath that selects a node's transient attributes in the CIB, except the named ones."""
     spared = xpath_literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
     return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 

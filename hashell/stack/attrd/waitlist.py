@@ -1,4 +1,4 @@
-"""Clients that wait for a sync point: until an update is applied here, or on every node."""
+"""Tracks clients that wait until their attribute update is applied on this node or on every node."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ class _Waiter:
 
 
 class Waitlist:
-    """The clients waiting for a sync point, by call id. Methods that end a wait return (client id, request id)."""
+    """Tracks clients that wait until their attribute update is applied locally or on all nodes.
+
+    They are keyed by call id. Methods that end a wait return (client id, request id).
+    """
 
     def __init__(self) -> None:
         self._waiters: dict[str, _Waiter] = {}
@@ -26,14 +29,14 @@ class Waitlist:
         return self._last
 
     def mark_applied(self, call: str) -> tuple[str, int] | None:
-        """End the wait for a `local` sync point once the update is applied on this node."""
+        """Release and return the client, if any, that waits for an attribute update to be applied locally."""
         waiter = self._waiters.get(call)
         if waiter is None or waiter.point != "local":
             return None
         return self._end(call)
 
     def confirmed(self, call: str, node: str) -> tuple[str, int] | None:
-        """Record a node's confirmation, and end the wait if it was the last one."""
+        """Record that a node has applied an attribute update; return the waiting client once all nodes have."""
         waiter = self._waiters.get(call)
         if waiter is None:
             return None
@@ -41,7 +44,7 @@ class Waitlist:
         return None if waiter.missing else self._end(call)
 
     def peer_lost(self, node: str) -> list[tuple[str, int]]:
-        """Stop expecting confirmations from a departed node, and return the waits that this ends."""
+        """Stop waiting for a departed node to confirm attribute updates; return the clients now due a reply."""
         ended = []
         for call in list(self._waiters):
             if self._waiters[call].point == "cluster" and node in self._waiters[call].missing:

@@ -1,6 +1,7 @@
-"""Raising the CIB's `admin_epoch` (its term) so that a quorate partition's CIB wins merges. No I/O.
+"""Increments the CIB's `admin_epoch` so that a quorate partition's CIB wins when partitions merge. No I/O.
 
-Every release of Pacemaker and hashell ranks copies by `admin_epoch` first. See docs/internals/commits.md.
+The value serves as a term number: every release of Pacemaker and hashell ranks CIBs by it first. See
+docs/internals/commits.md.
 """
 
 from __future__ import annotations
@@ -48,10 +49,10 @@ def is_for_other_copy(message: etree._Element, cib: etree._Element) -> bool:
 
 
 def update_saved_term(message: etree._Element, current: CibVersion, floor: int) -> None:
-    """Update `admin_epoch` in a CIB that a client uploads, so automatic increments do not make it stale.
+    """Update `admin_epoch` in a client's uploaded CIB if it is behind only because of automatic increments.
 
-    The CIB is left unchanged, to be refused, if its `epoch` is outdated too or its `admin_epoch` is below `floor`, the
-    last value that a user set.
+    The upload is left unchanged, to be refused, if its `epoch` is outdated too or its `admin_epoch` is below `floor`,
+    the last value that a user set.
     """
     request = CibRequest.of(message)
     root = request.data

@@ -25,7 +25,7 @@ class LocalClient:
 def group_subscribers(
     clients: Mapping[str, LocalClient], cib: etree._Element, groups: Callable[[str], tuple[str, ...]]
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the ids of the diff subscribers as two groups: with full read access, and restricted by ACLs."""
+    """Split the clients subscribed to CIB changes into (ids with full read access, ids restricted by ACLs)."""
     wanting = {name: client for name, client in clients.items() if client.notify.get("cib_diff_notify")}
     users = {client.user for client in wanting.values() if not client.privileged}
     bound = {user for user in users if acl.applies_to(cib, user) and not acl.may_read_all(cib, user, groups(user))}

@@ -82,22 +82,22 @@ class Tally:
 
     @property
     def needed(self) -> int:
-        """The number of nodes that must store a change."""
+        """The number of nodes that must store a CIB change before it counts as committed."""
         if self.partition.ran_alone:  # nodes that are still joining were not needed before either
             return min(self.partition.majority, len(self.partition.members) - len(self.differing))
         return self.partition.majority
 
     @property
     def capable(self) -> int:
-        """The number of members that can confirm storing a CIB with a raised `admin_epoch`.
+        """The number of members not known to run Pacemaker or an older hashell release.
 
-        Only nodes known to run Pacemaker or an older hashell release are excluded.
+        Only these can confirm that they have stored a CIB with an incremented `admin_epoch`.
         """
         return len(self.partition.members) - len(self.legacy)
 
     @property
     def lead(self) -> int:
-        """The amount by which the CIB's `admin_epoch` has risen during the current membership."""
+        """The increase in the CIB's `admin_epoch` version counter since the last membership change."""
         return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
 
     @property
@@ -141,7 +141,10 @@ class Tally:
         return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
 
     def judge_departure(self) -> Verdict:
-        """Decide whether `admin_epoch` must rise further for this CIB to win over that of a departed node."""
+        """Decide whether to increment the CIB's `admin_epoch` again after a node has left.
+
+        The local CIB must have the higher version when that node returns.
+        """
         # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
         wanted = LEAD if self.partition.has_majority else LEAD - 1
         if self.lead >= wanted or self.capable < self.needed:

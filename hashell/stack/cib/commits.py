@@ -30,7 +30,7 @@ TICKET_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class HeldChange:
-    """A client's change that has been applied here, with the reply that it gets on success."""
+    """A client's CIB change that is applied locally, but whose reply is held until it is safely replicated."""
 
     reply: etree._Element
     patch: etree._Element
@@ -98,7 +98,10 @@ class Commits:
         return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
 
     def settle(self) -> None:
-        """Mark the membership as stable, after it has stayed unchanged until SETTLE_TIMER expired."""
+        """Mark the cluster membership as stable for committing CIB changes.
+
+        Called when SETTLE_TIMER expires without another membership change.
+        """
         partition = self.partition
         partition.is_settled = True
         if partition.is_quorate and not partition.has_majority and partition.reachable == len(partition.members):

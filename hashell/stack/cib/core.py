@@ -141,7 +141,10 @@ class CibCore:
     def client_opened(
         self, client_id: str, *, user: str = "root", privileged: bool = True, read_only: bool = False
     ) -> list[Effect]:
-        """Register a new client. A `privileged` one may act for other users; a `read_only` one came through cib_ro."""
+        """Register a new IPC client of the CIB manager.
+
+        A privileged client may act for other users. A read-only client connected to the `cib_ro` endpoint.
+        """
         self.clients[client_id] = LocalClient(user, privileged, read_only)
         return []
 
@@ -234,9 +237,10 @@ class CibCore:
     # -- peers -----------------------------------------------------------------------------------------------
 
     def peers(self, names: Sequence[str], now: float, fallen: Sequence[int] = ()) -> list[Effect]:
-        """Handle a membership change of the process group; the `fallen` nodes left the cluster.
+        """Handle CIB managers joining or leaving their process group.
 
-        All remaining nodes have applied the same changes by now, so decisions based on the current CIB version agree.
+        `fallen` has the ids of the nodes that left the cluster. All remaining nodes have applied the same changes by
+        now, so decisions based on the current CIB version agree.
         """
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
@@ -257,10 +261,10 @@ class CibCore:
         return effects + self._commits.set_members(names, version.admin_epoch, now, may_lead_alone=may_lead_alone)
 
     def _may_lead_alone(self) -> bool:
-        """Return whether `admin_epoch` may be raised after nodes leave, even if no majority remains.
+        """Return whether a partition without a majority may increment the CIB's `admin_epoch` after nodes leave.
 
-        Only tickets need that: a restarted node has lost them. It is ruled out with Pacemaker or older hashell peers,
-        which could never catch up with the new value.
+        This is needed only to preserve geo cluster tickets, which a restarted node's CIB lacks. It is ruled out with
+        Pacemaker or older hashell peers, which could never catch up with the new value.
         """
         has_tickets = self.document.find("status/tickets/*") is not None
         return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
@@ -470,7 +474,10 @@ class CibCore:
         return [*effects, compare]
 
     def _notify(self, element: etree._Element, rc: int, patch: etree._Element) -> list[Effect]:
-        """Notify subscribers of a change. Those restricted by ACLs get no content and must query the CIB."""
+        """Notify subscribed clients of a CIB change.
+
+        Clients restricted by ACLs get only the version numbers, and must query the CIB for the content.
+        """
         fully, partly = group_subscribers(self.clients, self.document, self._groups)
         told = ((fully, patch), (partly, messages.version_only_patch(patch) if partly else patch))
         return [NotifyClients(names, messages.notification(element, rc, what)) for names, what in told if names]
@@ -553,9 +560,9 @@ class CibCore:
         return []
 
     def _finish_merge(self, previous: etree._Element, sender: str, *, is_replaced: bool) -> list[Effect]:
-        """After a CIB sync from a peer, back up overwritten local changes and recheck unacknowledged ones.
+        """After adopting a peer's CIB, back up the overwritten configuration and recheck pending client changes.
 
-        The previous configuration is backed up only if it was marked as provisional.
+        The backup is made only if the configuration was flagged as having changes that a partition merge could discard.
         """
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it

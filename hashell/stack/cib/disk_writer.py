@@ -79,7 +79,10 @@ class DiskWriter:
                     await self._wake.wait()
 
     def _log_result(self, notes: list[Diagnostic], version: CibVersion) -> bool:
-        """Log a write's diagnostics, reporting a persistent failure only once, and return whether it succeeded."""
+        """Log the outcome of writing the CIB to disk, and return whether the write succeeded.
+
+        A persistent failure is logged only once.
+        """
         failed = any(isinstance(note, CibNotWritten) for note in notes)
         if not (failed and self._failing):
             report(notes)

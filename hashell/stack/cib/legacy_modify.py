@@ -15,7 +15,10 @@ from hashell.model.request.edit import find_like
 
 
 def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
-    """Wrap a request's new element in its section element if the cluster has an older feature set."""
+    """Wrap the element that a `cib_modify` request creates in its CIB section, for older Pacemaker peers.
+
+    They would otherwise not increment the CIB's epoch. Clusters with a newer feature set are not affected.
+    """
     section = request.get("cib_section", "")
     options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)
     creates = request.get("cib_op") == "cib_modify" and CallOption.CAN_CREATE in options

@@ -49,7 +49,7 @@ class LegacyResyncs:
         ]
 
     def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
-        """Check a peer's version after sending it the CIB, and raise the local epoch if it rejected the copy."""
+        """Check whether an outdated peer accepted the CIB sent to it; if not, raise the CIB's epoch to retry."""
         renewal = self._peers[peer]
         if theirs <= renewal.sent:
             self.forget(peer)
@@ -58,7 +58,10 @@ class LegacyResyncs:
         return self._raise_epoch(peer, cib)
 
     def handle_epoch_raised(self, peer: str, rc: int, cib: etree._Element) -> list[Effect]:
-        """Resend the CIB after its epoch was raised, or retry raising it if another change came first."""
+        """Resend the CIB to a peer that rejected it as too old, now that the CIB's epoch has been raised.
+
+        If a concurrent change made the epoch update fail, retry that update instead.
+        """
         if peer not in self._peers:
             return []
         if rc:

@@ -22,7 +22,7 @@ class PeerVersions:
         return bool(self._ahead)
 
     def members(self, peers: Sequence[str], ours: CibVersion) -> list[str]:
-        """Update the set of peers and return the new ones. The CIB of a departed peer is no longer awaited."""
+        """Record the local CIB version for each newly joined peer, forget departed peers, and return the new ones."""
         new = [name for name in peers if name not in self._met]
         self._met = {name: self._met.get(name, ours) for name in peers}
         self._ahead = {name: version for name, version in self._ahead.items() if name in self._met}
@@ -37,9 +37,10 @@ class PeerVersions:
         self._ahead[peer] = version
 
     def taken(self, version: CibVersion, before: CibVersion) -> None:
-        """Update the version comparisons with peers after the local CIB was replaced by another copy.
+        """Recompute which peers have a newer CIB, after the local CIB was replaced.
 
-        A copy with the same epoch has counted the same changes since the join, so it was no newer at that time.
+        A replacement with the same epoch does not alter the versions recorded when each peer joined, because it has
+        counted the same changes since.
         """
         if version[:2] > before[:2]:
             self._met = {name: max(ours, version) for name, ours in self._met.items()}

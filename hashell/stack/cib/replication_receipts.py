@@ -95,7 +95,7 @@ class ReceiptIssuer:
         self._owed: list[tuple[int, str, str, Receipt]] = []
 
     def start_write(self) -> int:
-        """Return the serial number of a new write."""
+        """Allocate and return the serial number for a new write of the CIB to disk."""
         self._started += 1
         return self._started
 

@@ -20,7 +20,7 @@ def needs_splitting(cib: etree._Element, request: etree._Element) -> bool:
 
 
 def extract_commands(request: etree._Element) -> list[etree._Element]:
-    """Return a transaction's commands as separate requests from the same client. Only the last gets a reply.
+    """Split a CIB transaction into separate requests from the same client. Only the last gets a reply.
 
     They must be exactly the commands that `perform` would run, because its dry run decides whether they are sent.
     """

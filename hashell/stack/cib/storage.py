@@ -208,7 +208,10 @@ class ReadOnlyCibDirectory:
 
 
 class CibStorage:
-    """Loads and saves the CIB through a FileLayer; `where` is the directory name for messages."""
+    """Loads and saves cib.xml, with its signature and backups.
+
+    File access goes through a FileLayer. `where` is the directory name shown in messages.
+    """
 
     def __init__(self, files: FileLayer, where: str = "") -> None:
         self._files = files
@@ -255,7 +258,7 @@ class CibStorage:
         return None, _LIVE
 
     def _adopt_signature(self, digest: str) -> bool:
-        """Finish a save that was interrupted between its two renames."""
+        """Recover the signature of cib.xml from a temporary file after an interrupted save; return True if found."""
         for name in self._temporary():
             if self._signature(name) == digest:
                 with contextlib.suppress(OSError):
@@ -294,9 +297,10 @@ class CibStorage:
         return None, _LIVE
 
     def _age(self, name: str) -> tuple[int, float, str]:
-        """Return a key that sorts backups newest first, by sequence number because copying changes file times.
+        """Return a sort key that orders CIB backup files newest first.
 
-        The file time is the fallback for unnumbered names or an unusable cib.last.
+        It uses the sequence number, because copying changes file times. The file time is the fallback for unnumbered
+        names or an unusable cib.last.
         """
         number = name.removeprefix("cib-").removesuffix(".raw")
         if not (_LAST_KNOWN.fullmatch(self._last()) and _BACKUP_NUMBER.fullmatch(number)):

@@ -52,7 +52,7 @@ class Transfers:
         self._changes: list[CibRequest] = []
 
     def begin(self, request: etree._Element, requester: str, to: str | None) -> SendPeer:
-        """Announce a CIB transfer to peer `to`, or to all peers, in reply to a request from `requester`."""
+        """Answer a sync request by announcing that this node will send its full CIB to one peer or to all."""
         self._number += 1
         self._due[str(self._number)] = _OutgoingCopy(shallow_copy(request), requester, to)
         return SendPeer(messages.announcement(str(self._number), to), None)
@@ -60,9 +60,10 @@ class Transfers:
     def handle_announcement(
         self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool
     ) -> list[Effect]:
-        """Handle a transfer announcement: start recording changes as the receiver, or send `cib` as the sender.
+        """Handle the message that announces a full CIB transfer between nodes.
 
-        `behind` means that a newer CIB than `cib` is known.
+        The sender now sends its CIB, and the receiver starts recording changes to replay on it. `behind` means that the
+        local CIB is known to be outdated.
         """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
@@ -78,9 +79,9 @@ class Transfers:
         return [SendPeer(copy, due.to)]
 
     def retain_senders(self, senders: Collection[str]) -> None:
-        """Stop recording changes for incoming CIB transfers, except for those from the given nodes.
+        """Stop tracking incoming full CIB transfers, except those from the given nodes.
 
-        Only these nodes are known to have seen the same changes as this one, which replay requires.
+        Changes made during a transfer can be replayed only if its sender has seen the same changes as this node.
         """
         self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
         if not self._expected:
@@ -92,9 +93,9 @@ class Transfers:
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: RequestContext) -> CibRequest:
-        """Parse a peer's modifying request; if it carries a full CIB, add the changes made during transit.
+        """Parse a peer's CIB change request, updating any full CIB in it with the changes made during transit.
 
-        The request is also recorded for replay on the CIB transfers that are still expected.
+        The request is also recorded for replay on other full CIBs that are still in transit.
         """
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)

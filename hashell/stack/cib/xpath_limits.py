@@ -49,9 +49,9 @@ def _is_plain(expression: str) -> bool:
 
 
 async def is_affordable(cib: etree._Element, expressions: list[str]) -> bool:
-    """Return whether the expressions finish within the CPU limit on this CIB. Invalid ones finish at once.
+    """Test XPath expressions on the CIB in a child process, and return whether they stay within the CPU limit.
 
-    Returns False if no child process can be created.
+    Invalid expressions pass. Returns False if no child process can be created.
     """
     try:
         pid = os.fork()

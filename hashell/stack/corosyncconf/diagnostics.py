@@ -80,7 +80,10 @@ class UnknownKey(Diagnostic):
 
 
 class ShortConsensus(Diagnostic):
-    """The consensus timeout is too short for Corosync members, which have no separate grace period."""
+    """A warning that `totem.consensus` is so short that a node could be excluded while it is still active.
+
+    This concerns members that run Corosync, which has no separate grace period.
+    """
 
     code = "H412"
     severity = Severity.WARNING

@@ -27,7 +27,10 @@ _ENCRYPTION = ("transport", "crypto_cipher", "crypto_hash")
 
 
 def _is_section(path: str) -> bool:
-    """Return whether `path` is a known section that may be created empty. Nodes may not, as they need addresses."""
+    """Return whether a dotted path names a known corosync.conf section that may be created empty.
+
+    Node sections may not, because they need addresses.
+    """
     return path in SECTIONS and not path.startswith("nodelist")
 
 
@@ -68,7 +71,7 @@ class CorosyncEditor(CorosyncText):
         return line[: len(line) - len(line.lstrip())] + "    "
 
     def drop(self, path: str, index: int = 0) -> None:
-        """Remove a value if it is there."""
+        """Remove a key from corosync.conf, if it is present."""
         name, _, key = path.rpartition(".")
         sections = self.of(name)
         if index < len(sections) and key in sections[index].keys:

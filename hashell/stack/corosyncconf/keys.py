@@ -19,7 +19,10 @@ _RANGES = {
 
 @dataclass(frozen=True, slots=True)
 class KeyRule:
-    """The type of one key. `words`, if set, are its allowed values, and `error` is Corosync's message for others."""
+    """The validation rule for a corosync.conf key: its type and, optionally, its allowed values.
+
+    `error` is Corosync's message for any other value.
+    """
 
     type: CmapType = CmapType.STRING
     words: tuple[str, ...] = ()

@@ -54,7 +54,10 @@ def _replace_blanks(line: str) -> str:
 
 
 def is_portable(data: bytes) -> bool:
-    """Return whether Corosync reads the file as hashell does. It accepts CRLF and Latin-1 no-break spaces."""
+    """Return whether Corosync would parse the bytes of a corosync.conf the same way as hashell.
+
+    Corosync accepts CRLF line endings and Latin-1 no-break spaces.
+    """
 
     def split_words(content: bytes) -> list[list[bytes]]:
         return [line.split() for line in content.replace(b"\xa0", b" ").split(b"\n")]

@@ -16,7 +16,7 @@ from hashell.stack.corosyncconf.parser import Conf
 
 @dataclass(frozen=True, slots=True)
 class ConfNode:
-    """One node of the nodelist, at position `pos`."""
+    """A node entry in the nodelist of corosync.conf: its position, id, name, addresses and votes."""
 
     pos: int
     nodeid: int

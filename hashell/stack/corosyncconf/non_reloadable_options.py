@@ -18,14 +18,17 @@ _DEFAULTS: Final = {"totem.transport": "knet"}
 
 
 class RestartKeys(NamedTuple):
-    """Changed keys that need a restart: of all nodes at once (`together`), or a rolling one (`singly`)."""
+    """The changed corosync.conf keys that take effect only after a restart.
+
+    Those in `together` need all nodes restarted at once; those in `singly` allow a rolling restart.
+    """
 
     together: list[str]
     singly: list[str]
 
 
 def is_restart_only(key: str) -> bool:
-    """Return whether cmap keeps this key's old value after a reload, as it does in Corosync."""
+    """Return whether a corosync.conf key keeps its old value on reload and needs a restart, as in Corosync."""
     return key in _TOTEM or key.startswith("system.")
 
 
@@ -47,7 +50,7 @@ def _values(conf: CorosyncText, path: str) -> list[str]:
 
 
 def find_pending_restart_keys(running: Mapping[str, object], text: str) -> RestartKeys:
-    """Return the restart-only `totem.` keys whose running cmap values differ from the file `text`."""
+    """Return the `totem.` keys in corosync.conf that differ from the running values and need a restart."""
     conf = CorosyncText(text)
     changed = [key for key in _TOTEM if str(running.get(key, _DEFAULTS.get(key, ""))) != _values(conf, key)[0]]
     return RestartKeys([key for key in changed if key in _SPLITS], [key for key in changed if key not in _SPLITS])

@@ -15,7 +15,10 @@ MAX_LINKS = 8
 
 @dataclass
 class Section:
-    """One section: its path, the lines of its braces (from 0), and its keys with their lines."""
+    """A section of corosync.conf: its dotted path, its keys, and their zero-based line numbers.
+
+    `start` and `end` are the lines of its braces.
+    """
 
     path: str
     start: int
@@ -52,7 +55,7 @@ class CorosyncText:
         return [s for s in self.sections() if s.path == path]
 
     def get(self, path: str) -> list[str]:
-        """Return a key's value from each section that has it, or for a section path, its `key: value` pairs."""
+        """Return all values of a dotted corosync.conf key, or the `key: value` lines if it names a section."""
         section, _, key = path.rpartition(".")
         found = [s.keys[key][0] for s in self.of(section) if key in s.keys]
         return found or [f"{k}: {v}" for s in self.of(path) for k, (v, _) in s.keys.items()]

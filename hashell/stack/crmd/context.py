@@ -92,14 +92,14 @@ class Context:
         self._token = 0
 
     def keep(self, told: str | None) -> None:
-        """Adopt the feature set that the CIB or the DC specifies."""
+        """Set the CRM feature set (protocol version) that this controller uses, as given by the CIB or the DC."""
         kept = effective_feature_set(told)
         if kept != self.kept:
             self.log("notice", f"cluster feature set is now {kept}")
             self.kept = kept
 
     def fit(self, element: etree._Element) -> None:
-        """Convert the node states in `element` to a format that all cluster nodes support."""
+        """Convert `<node_state>` elements in place to the older format if the cluster's feature set requires it."""
         if not is_feature_set_at_least(self.kept, TIMES):
             downgrade_node_states(element)
 
@@ -114,7 +114,10 @@ class Context:
         self.out.append(LogLine(level, text, event))
 
     def raise_input(self, event: str, data: Any = None) -> None:
-        """Queue an input of the state machine (its name without `I_`)."""
+        """Queue an event for the controller's state machine.
+
+        Events are named like Pacemaker's state machine inputs, without the `I_` prefix.
+        """
         self.inputs.append((event, data))
 
     @property
@@ -139,14 +142,14 @@ class Context:
         return NodeIdentity(remote.name, remote.name) if remote is not None else None
 
     def run_when_confirmed(self, action: Callable[[], None]) -> None:
-        """Run a callback now, or defer it while the cluster membership is unconfirmed after a process stall."""
+        """Run a callback now or, if this process was paused, once the node is known to still be a cluster member."""
         if self.held:
             self._put_off.append(action)
         else:
             action()
 
     def heard(self) -> None:
-        """Mark the cluster membership as confirmed after a process stall, and run the deferred callbacks."""
+        """Run the callbacks deferred after this process was paused, now that its cluster membership is confirmed."""
         self.held = ""
         actions, self._put_off = self._put_off, []
         for action in actions:

@@ -255,7 +255,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def operation_refused(self, token: int, rc: int, reason: str, now: float) -> list[Effect]:
-        """Handle an executor's refusal to run the operation `token`."""
+        """Handle an executor's refusal to run a resource operation."""
         self._turn(now)
         self.lrm.refused(token, rc, reason)
         self.hosting.refused(token, rc, reason)
@@ -314,11 +314,11 @@ class Controller(StateMachine):
         return self._dispatch_to_connection(node, now, lambda found: found.refused(number, reason, hopeless=hopeless))
 
     def remote_listens(self, node: str, number: int, listens: bool, now: float) -> list[Effect]:
-        """Handle the result of checking a remote node's port after connection attempt `number` failed."""
+        """Handle the result of checking whether a remote node's TCP port is open after a failed connection attempt."""
         return self._dispatch_to_connection(node, now, lambda found: found.listens(number, listens))
 
     def remote_lost(self, node: str, number: int, reason: str, now: float) -> list[Effect]:
-        """Handle the unexpected loss of connection `number` to a remote node."""
+        """Handle the unexpected loss of a connection to a Pacemaker Remote node."""
         return self._dispatch_to_connection(node, now, lambda found: found.lost(number, reason))
 
     def remote_poked(self, node: str, now: float) -> list[Effect]:
@@ -439,9 +439,10 @@ class Controller(StateMachine):
 
     @staticmethod
     def _status_replaced(notification: etree._Element, diff: etree._Element) -> bool:
-        """Return whether a client or CIB manager, rather than a join, replaced or erased nodes or node states.
+        """Return whether a CIB replacement not made by a controller changed the nodes or status section.
 
-        A CIB manager does so when copies diverge. The copy with the higher version may have staler resource states.
+        Clients can replace or erase them, and a CIB manager does so when copies diverge. The copy with the higher
+        version may have staler resource states.
         """
         own = notification.get("cib_clientname") in CONTROLLER_NAMES
         return not own and touches(diff, "status", "nodes")

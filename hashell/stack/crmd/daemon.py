@@ -225,9 +225,9 @@ class ControllerDaemon(Daemon[Controller]):
     # -- inputs ----------------------------------------------------------------------------------------------
 
     def _make_callback(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
-        """Return a callback that passes an event from another local daemon to a method of the core.
+        """Return a callback that passes an event from another local daemon to the controller's state machine.
 
-        Events are dropped until the node name is known and the core exists. The core reads the current state at
+        Events are dropped until the node name is known and the state machine exists. It reads the current state at
         start-up.
         """
 

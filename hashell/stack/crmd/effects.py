@@ -136,7 +136,10 @@ class CheckRemotePort(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WantLease(Effect):
-    """Enable or disable fencing leases in the membership daemon; `alone` means that partitions ignore quorum."""
+    """A request to enable or disable fencing leases in the membership daemon.
+
+    `alone` means that partitions keep running without quorum.
+    """
 
     wanted: bool
     alone: bool = False
@@ -187,10 +190,10 @@ class AttrdPurge(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AttrdRefresh(Effect):
-    """Ask the local attribute manager to rewrite all attributes to the CIB, if it is the writer.
+    """A request to have the attribute manager rewrite all node attributes to the CIB.
 
-    With `host` (this node), the request reaches the writer on any node, and this node's values that the attribute
-    manager does not know are deleted.
+    By default it takes effect only if this node is the elected writer. If `host` names this node, it reaches the writer
+    on any node, and also deletes this node's stale values from the CIB.
     """
 
     host: str | None = None

@@ -104,7 +104,7 @@ class Membership:
             self.vote(sender, message)
 
     def silence(self, nodes: Collection[int]) -> None:
-        """Record the lost nodes whose lease has expired, and recompute the transition if there are new ones."""
+        """Record which lost nodes have an expired fencing lease; on the DC, rerun the scheduler if any are new."""
         here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         before, self.ctx.silent = self.ctx.counted_silent, frozenset(nodes) - here
         if self.ctx.is_dc and self.ctx.counted_silent - before:
@@ -145,7 +145,7 @@ class Membership:
         )
 
     def apply_election_effects(self, effects: list[Effect]) -> None:
-        """Emit an election's effects and convert its outcome to a state machine input."""
+        """Queue the I/O that a DC election requests, and pass any result to the controller's state machine."""
         for effect in effects:
             if not isinstance(effect, ElectionOutcome):
                 self.ctx.emit(effect)
@@ -232,9 +232,9 @@ class Membership:
             self.te.restart("Node lost")
 
     def _was_refused(self, peer: Peer) -> bool:
-        """Return whether a cleanly stopped node returned and left again because its feature set is too old.
+        """Return whether a cleanly stopped node failed to rejoin because its CRM feature set is too old.
 
-        It still counts as down. Fencing it would cause a reboot loop.
+        It still counts as cleanly stopped. Fencing it would cause a reboot loop.
         """
         return peer.was_down and bool(peer.feature_set) and not can_join_dc(self.ctx.kept, peer.feature_set)
 

@@ -260,10 +260,10 @@ class Router:
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:
-        """Suspend new actions after a process pause, until the membership is confirmed.
+        """Suspend new actions after this process was paused, until the node is known to still be a cluster member.
 
-        A message to ourselves is delivered after all queued events, including any exclusion from the membership. It is
-        resent until it arrives, because a controller that waits forever would never request fencing.
+        The node sends itself a message, which arrives after all queued events, including any exclusion from the
+        membership. It is resent until it arrives, because a controller that waits forever would never request fencing.
         """
         if not self.ctx.held:
             self.ctx.held_since = self.ctx.now

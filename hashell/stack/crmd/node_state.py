@@ -45,10 +45,11 @@ class NodeStates:
         self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
     def build_all_states(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
-        """Return a `<status>` with all node states and, separately, the states of nodes that were seen only briefly.
+        """Build the `<node_state>` entries of all known nodes; return (`<status>` element, update-only entries).
 
-        The latter may update a CIB entry but must never create one. A state without `expected` means that the node is
-        safely down (docs/reference/scheduler-model.md 10.2), whereas these nodes may be running resources.
+        Update-only entries are for absent nodes whose controller was never seen, and must not create a CIB entry. A
+        state without `expected` means that the node is safely down (docs/reference/scheduler-model.md 10.2), whereas
+        these nodes may be running resources.
         """
         status, glimpsed = etree.Element("status"), []
         for peer in self.ctx.peers.all():

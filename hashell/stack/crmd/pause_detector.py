@@ -10,7 +10,10 @@ _SHORTEST, _LONGEST = 0.025, 0.5
 
 
 class PauseDetector:
-    """Detects process pauses of more than two periods. Call `beat` every `period` seconds."""
+    """Detects that this process was paused, from a gap of over two intervals between periodic checks.
+
+    Call `beat` every `period` seconds.
+    """
 
     def __init__(self, now: float) -> None:
         self.period = _LONGEST

@@ -53,7 +53,7 @@ class StateMachine:
     """Base class of the controller: creates its components and runs the state machine actions.
 
     `cpu()` returns this process's CPU time, `new_uuid()` an id for a term as DC, and `epoch()` the wall-clock time (by
-    default, the time of the turn).
+    default, the time passed with the current event).
     """
 
     def __init__(
@@ -124,7 +124,10 @@ class StateMachine:
         self.ctx.out = []
 
     def _finish(self) -> list[Effect]:
-        """Process the state machine's queued events, and return the resulting effects up to the first `Exit`."""
+        """Process the controller's queued events, and return the resulting effects for the daemon to execute.
+
+        Effects that follow an `Exit` are dropped.
+        """
         if self.exited:
             self.ctx.inputs.clear()
             return []
@@ -209,7 +212,7 @@ class StateMachine:
             self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait()))
 
     def _finish_join_round(self) -> None:
-        """Finish a join round, and start another if nodes arrived meanwhile.
+        """Finish a round of nodes joining the DC, and start another if more nodes arrived meanwhile.
 
         Nodes that deferred their join are pending and will announce themselves.
         """

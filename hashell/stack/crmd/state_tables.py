@@ -199,5 +199,8 @@ ACTIONS: Final[Mapping[tuple[str, State], tuple[str, ...]]] = MappingProxyType(_
 
 
 def step(state: State, event: str) -> tuple[State, tuple[str, ...]]:
-    """Return the next state and ordered actions for input `event` (without `I_`). Raises KeyError if it is unknown."""
+    """Return the controller's next state and the ordered actions to run for an event.
+
+    The event is named without Pacemaker's `I_` prefix. Raises KeyError if it is unknown.
+    """
     return NEXT_STATE[event, state], ACTIONS[event, state]

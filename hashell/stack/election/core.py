@@ -50,7 +50,10 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ElectionOutcome(Effect):
-    """Reports that this node won, lost or should challenge. `by` is the node whose vote decided it."""
+    """Reports that this node won or lost an election, or should start one of its own.
+
+    `by` is the node whose vote decided it.
+    """
 
     outcome: Outcome
     by: str
@@ -62,10 +65,10 @@ def version_key(version: str) -> tuple[int, ...]:
 
 
 class Election:
-    """One node's part in the elections of one group.
+    """One node's state machine for electing a leader: the DC, or the node that writes attributes.
 
-    `protocol` is the message type (`crmd` or `attrd`); `reference(task, now)` gives the reference of a message;
-    `timeout` is how long a candidate waits before it declares itself the winner, in seconds.
+    `protocol` is the message type (`crmd` or `attrd`), and `reference(task, now)` returns a message id. `timeout` is
+    how many seconds a candidate waits before it declares itself the winner.
     """
 
     def __init__(
@@ -133,7 +136,7 @@ class Election:
         return self._lose(sender, owner, number, now, again=True)
 
     def check(self, active: Sequence[str]) -> list[Effect]:
-        """Win the election if all active members have voted. Call after a membership change."""
+        """Declare this node the election winner if all active members have voted. Call after a membership change."""
         if self.state is not ElectionState.IN_PROGRESS or not active:
             return []
         if sum(1 for name in active if name in self.voted) < len(active):
@@ -204,7 +207,10 @@ class Election:
         return [CancelTimer(TIMER), SendPeer(answer, sender), ElectionOutcome(Outcome.LOST, sender)]
 
     def _sample_cpu_time(self, now: float, cpu: Age) -> Age:
-        """Return the CPU time, cached until two seconds after its last use so that one election sees one value."""
+        """Return this process's CPU time, by which election candidates are ranked.
+
+        It is cached until two seconds after its last use, so that it stays constant during an election.
+        """
         if self._age_read is None or not 0 <= now - self._age_read <= _AGE_CACHE:
             self._age = cpu
         self._age_read = now

@@ -219,7 +219,7 @@ class EmbeddedCluster:
             layout.own_agents(self.base).mkdir(exist_ok=True)
 
     def _copy_secrets(self) -> None:
-        """Give the nodes that are being added the secrets of the first node. Raises HashellError."""
+        """Copy the secrets directory of the first embedded node to newly added nodes. Raises HashellError."""
         source = secrets_folder(self.node_settings(self.names[0]).state_dir)
         if not source.is_dir():
             return
@@ -272,7 +272,7 @@ class EmbeddedCluster:
         raise HashellError(NoFreePort(reason=fault))
 
     def _port_fault(self, port: int) -> str:
-        """Return why the nodes cannot bind this port, or ''."""
+        """Return an error message if an embedded node cannot bind this UDP port, or '' if all can."""
         for name in self.names:
             with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
                 try:

@@ -51,7 +51,10 @@ def daemon_file(run_dir: Path) -> Path:
 
 
 def _mark(marker: str) -> None:
-    """Overwrite the node marker visible in /proc/self/environ. Raises ValueError if the length differs."""
+    """Set HASHELL_NODE, which identifies an embedded node's processes, so that /proc/self/environ shows it.
+
+    The value is overwritten in place. Raises ValueError if its length differs from the old one.
+    """
     environment = Path("/proc/self/environ").read_bytes()
     before, _, rest = environment.partition(f"{NODE_VARIABLE}=".encode())
     old = rest.partition(b"\0")[0]

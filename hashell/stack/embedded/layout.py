@@ -146,5 +146,5 @@ def _settings(plan: Plan, base: Path, name: str, folder: Path) -> NodeSettings:
 
 
 def remote_key(base: Path) -> Path:
-    """Return the path of the key shared with the remote nodes."""
+    """Return the path of the authentication key that an embedded cluster shares with its remote nodes."""
     return base / "remote.key"

@@ -34,11 +34,11 @@ class Remotes:
         return self._plan.remote_names
 
     def running(self, name: str) -> bool:
-        """Return whether any process of the node is alive, even just a service."""
+        """Return whether an embedded remote node has any live process: its daemon or a service it started."""
         return bool(marked_processes(self._plan.marker(name)))
 
     async def start(self, names: Iterable[str]) -> list[str]:
-        """Start the stopped nodes in `names`, wait for their ports, and return those that did not come up."""
+        """Start the named remote nodes if stopped, wait until they listen, and return those that failed to."""
         waiting = [name for name in names if not self.running(name)]
         if not waiting:
             return []

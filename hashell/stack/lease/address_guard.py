@@ -37,10 +37,10 @@ class LeaseGuard:
         self._covered = False  #: this node had a filter when the last address was started
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str = "") -> None:
-        """Add an address to the filter and attach the filter to its interface. Raises NotCovered.
+        """Put a virtual IP and its interface under the fencing lease's packet filter. Raises NotCovered.
 
-        A start requested before the node's exclusion proceeds, but the address stays blocked. Another node may have it
-        by now, and the controller will stop it here.
+        If the start was requested before this node was excluded from the cluster, it proceeds, but the address stays
+        blocked. Another node may have it by now, and the controller will stop it here.
         """
         self._note(address, card, resource)
         end = time.monotonic() + _REPIN_TIMEOUT
@@ -80,10 +80,10 @@ class LeaseGuard:
         return False
 
     def uncover(self, address: str) -> None:
-        """Block a stopped address, so that leftover packets from it are dropped.
+        """Block a stopped virtual IP in the lease filter, so that leftover packets from it are dropped.
 
-        If the agent left it on the loopback interface, it is released instead: a load balancer's real server replies
-        from it.
+        If the agent left it on the loopback interface, it is removed from the filter instead: a load balancer's real
+        server replies from it.
         """
         with suppress(OSError):
             (self._notes / address).unlink()
@@ -108,7 +108,10 @@ class LeaseGuard:
 
 
 def read_note(note: Path) -> tuple[str, str]:
-    """Return the interface and resource in an address record, each '' if unknown. Raises OSError."""
+    """Read a virtual IP's record file, and return its interface name and resource id. Raises OSError.
+
+    Each is '' if unknown.
+    """
     card, _, resource = note.read_text().partition("\n")
     return card, resource
 
@@ -126,7 +129,7 @@ def adopt(found: Filter, notes: Path) -> None:
 
 @contextmanager
 def _filter() -> Iterator[Filter | None]:
-    """Open this node's filter for the duration of the block; yield None if there is none."""
+    """Open this node's fencing lease filter for the duration of a `with` block; yield None if there is none."""
     try:
         found = Filter.find(pin_directory())
     except OSError:
@@ -139,7 +142,10 @@ def _filter() -> Iterator[Filter | None]:
 
 
 def _ensure_attached(found: Filter, name: str) -> None:
-    """Attach the filter to an interface that may be too new for the membership daemon to have handled."""
+    """Attach the lease filter to a network interface if it is not attached yet.
+
+    The membership daemon normally does this, but may not have seen a newly created interface.
+    """
     if name and not found.covers(socket.if_nametoindex(name)):
         for card in list_interfaces():
             if card.name == name and (card.speaks or card.bridged):

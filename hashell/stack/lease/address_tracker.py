@@ -15,9 +15,10 @@ from hashell.stack.lease.interfaces import list_addresses
 
 
 class AddressTracker:
-    """Updates the lease filter from address events. All methods except `has` may raise OSError.
+    """Updates the fencing lease filter as IP addresses are added to or removed from this host.
 
-    `present` are the addresses assigned as of the last event in `news`. Those events must still be passed to `heard`.
+    `present` are the addresses assigned after the netlink events in `news`, which the caller must still pass in for
+    processing. All methods except `has` may raise OSError.
     """
 
     def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:

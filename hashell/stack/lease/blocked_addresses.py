@@ -9,10 +9,11 @@ HEARD_WITHIN = 60.0
 
 
 class BlockedAddresses:
-    """Decides which addresses started before the node's exclusion are still reported as blocked.
+    """Decides which virtual IPs to report as blocked after this node was excluded from the cluster.
 
-    An assigned address always is. An unassigned one is reported for a minute after rejoining, because its services
-    still run here and may also run elsewhere. It then expires, since its resource may be deleted and never be stopped.
+    Only addresses started before the exclusion count. One that is still assigned is always reported. An unassigned one
+    is reported for a minute after rejoining, because its services still run here and may also run elsewhere. It then
+    expires, since its resource may be deleted and never be stopped.
     """
 
     def __init__(self) -> None:

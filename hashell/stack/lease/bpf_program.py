@@ -82,7 +82,7 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
 
 
 def _find_protocol(a: Assembler, ethernet: bool) -> None:
-    """Emit code that sets R7 to the network header's offset and R8 to the protocol."""
+    """Emit eBPF code that puts a packet's network header offset in register R7 and its EtherType in R8."""
     if not ethernet:
         a.set(R7, 0)
         a.load(R8, R6, _PROTOCOL, 4)

@@ -54,7 +54,7 @@ _NUMBERS = 1 << 64  # ring numbers wrap around
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """The lease terms that a node announces to its peers. Times are in seconds."""
+    """The fencing lease duration and related state that a node announces to its peers. Times are in seconds."""
 
     number: int = 0  # sequence number of the announcement
     ring: Ring = NO_RING  # when announced; void if delivered in a later ring, whose history differs
@@ -69,7 +69,10 @@ class Terms:
 
 
 class Lease:
-    """One node's state in the lease protocol. `closed` means that the filter is enforcing the deadline."""
+    """One node's state in the fencing lease protocol, which decides when it may send from its virtual IPs.
+
+    `closed` means that the kernel's packet filter is enforcing the lease's deadline.
+    """
 
     def __init__(self, me: int, nodes: Sequence[int], silence: float, *, closed: bool = False) -> None:
         self.me = me
@@ -95,7 +98,10 @@ class Lease:
     # ------------------------------------------------------------------ ring
 
     def majority(self, nodes: Sequence[int]) -> bool:
-        """Return whether the nodes are a majority of the cluster, under every node list that peers may still use."""
+        """Return whether the given nodes are more than half of the configured cluster nodes.
+
+        After a configuration change, this must also hold for each older node list that peers may still use.
+        """
         return all(2 * len(set(known).intersection(nodes)) > len(known) for known in self._lists())
 
     def _lists(self) -> list[tuple[int, ...]]:
@@ -123,9 +129,10 @@ class Lease:
         self._missed = tuple((node, lease) for node, (lease, _) in sorted(self._lost.items())) if self.closed else ()
 
     def begun(self) -> None:
-        """Record the members of a new ring, if they are a majority, as this node starts synchronizing with them.
+        """Record a new majority membership, so that this node can later attest which peers were never excluded.
 
-        From then on, the members may act on the loss of other nodes.
+        Call when its members start to synchronize: from then on, they may act on the loss of other nodes. A minority is
+        ignored.
         """
         if self.majority(self.members):
             self._company = {node: self._company.get(node, self.ring[1]) for node in self.members}
@@ -191,19 +198,19 @@ class Lease:
         return 0.0 if self._since is None else self._since + self.length()
 
     def overrules(self, *, quorate: bool) -> bool:
-        """Return whether the ring has quorum without a majority of nodes, so that it must be allowed to transmit.
+        """Return whether this partition has quorum without a majority of nodes, and so must send without a lease.
 
         This happens with weighted votes, or when the user has declared the other nodes dead or ignores quorum.
         """
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
     def overrule(self) -> None:
-        """Unblock the virtual IPs, even if peers assume that they are blocked."""
+        """Stop enforcing this node's fencing lease, even if peers assume that its virtual IPs are blocked."""
         self.told.clear()
         self.closed = False
 
     def end(self) -> None:
-        """Expire the lease immediately and permanently, before the leave message is sent."""
+        """Expire this node's fencing lease at once and for good, before the node announces that it is leaving."""
         self.obstacle = "the membership daemon is stopping"
         self.told.clear()
         self._since = self._before = None
@@ -211,11 +218,14 @@ class Lease:
     # ----------------------------------------------------------------- terms
 
     def missing(self) -> tuple[int, ...]:
-        """Return the members that have not announced lease terms."""
+        """Return the other cluster members that have not announced their fencing lease settings yet."""
         return tuple(node for node in self.members if node != self.me and node not in self.others)
 
     def desired_length(self) -> float:
-        """Return the lease length that suits all members, or 0 if this node must have none."""
+        """Return a lease duration in seconds that ends before any member would report this node as lost.
+
+        Return 0 if this node must not hold a fencing lease.
+        """
         if self.obstacle or (not self.closed and self.missing()):
             return 0.0
         waits = [terms.silence for node, terms in self.others.items() if node in self.members]
@@ -228,7 +238,10 @@ class Lease:
         return min([*believed, wish] if wish else believed, default=0.0)
 
     def heard(self, node: int, terms: Terms, now: float) -> None:
-        """Record another member's lease announcement. `now` is on the clock that NTP does not adjust."""
+        """Record the fencing lease settings that another member announced.
+
+        `now` is on the clock that NTP does not adjust.
+        """
         if node == self.me or node not in self.members:
             return
         self.others[node] = terms
@@ -238,7 +251,10 @@ class Lease:
                     self._lost.setdefault(lost, (lease, now))
 
     def next_announcement(self, late: float, addresses: Sequence[str], doubles: Sequence[str] = ()) -> Terms | None:
-        """Return the terms to announce, or None if unchanged. A lease is announced only once the filter is active."""
+        """Return the fencing lease settings that this node should announce to its peers, or None if unchanged.
+
+        A lease duration is announced only once the packet filter enforces it.
+        """
         last = self.told[-1] if self.told else Terms()
         lease = self.desired_length() if self.closed else 0.0
         new = Terms(
@@ -279,7 +295,10 @@ class Lease:
     # ---------------------------------------------------------------- others
 
     def silent(self, now: float) -> tuple[int, ...]:
-        """Return the lost nodes whose leases have certainly expired. `now` is unslewed time."""
+        """Return the lost nodes whose fencing leases have certainly expired.
+
+        `now` is on the clock that NTP does not adjust.
+        """
         if not self.closed or self.doubt:
             return ()
         return tuple(n for n, (lease, parted) in sorted(self._lost.items()) if (now - parted) * CLOCK_RATE >= lease)

@@ -13,7 +13,10 @@ from hashell.stack.lease.interfaces import list_answering
 
 
 class DuplicateAddresses:
-    """Detects and hides duplicate virtual IPs. `addresses` is the result of the last check."""
+    """Detects local IP addresses that also run on another node, and suppresses ARP and NDP replies for them.
+
+    `addresses` is the result of the last check.
+    """
 
     def __init__(self, found: Filter) -> None:
         self.addresses: tuple[str, ...] = ()

@@ -36,7 +36,7 @@ def pin_directory() -> Path:
 
 
 def is_filter_pinned(folder: Path) -> bool:
-    """Return whether a filter is pinned in `folder`."""
+    """Return whether the fencing lease's eBPF filter is pinned in the given BPF file system directory."""
     return os.path.exists(f"{folder}/words")  # called ten times a second; Path is five times slower
 
 
@@ -84,7 +84,7 @@ class Filter:
 
     @classmethod
     def find(cls, folder: Path) -> Filter | None:
-        """Open the filter pinned in `folder`, or return None."""
+        """Open the lease filter that is pinned in the given BPF file system directory, or return None."""
         try:
             words = bpf_syscalls.open_pinned(folder / "words")
         except FileNotFoundError:
@@ -103,7 +103,7 @@ class Filter:
 
     @classmethod
     def make(cls, folder: Path) -> Filter:
-        """Create and pin a filter that passes everything."""
+        """Create the lease filter and pin it in the BPF file system. It initially lets all packets pass."""
         _make_folder(folder)
         made = cls(
             folder,
@@ -122,7 +122,10 @@ class Filter:
         return is_filter_pinned(self.folder)
 
     def pin_again(self) -> None:
-        """Pin the maps again after their pins were removed. `attach_interfaces` does the same for the links."""
+        """Pin the lease filter's eBPF maps in the BPF file system again, after their pins were removed.
+
+        `attach_interfaces` does the same for the BPF links.
+        """
         _make_folder(self.folder)
         self._pin_maps()
 
@@ -153,7 +156,7 @@ class Filter:
 
     @property
     def deadline(self) -> int:
-        """The time until which the addresses may transmit, in nanoseconds of CLOCK_BOOTTIME."""
+        """The time at which the lease filter starts blocking the virtual IPs, in nanoseconds of CLOCK_BOOTTIME."""
         return int(self._words[_DEADLINE])
 
     @deadline.setter
@@ -173,7 +176,7 @@ class Filter:
 
     @property
     def changes(self) -> int:
-        """A counter of changes to the address map."""
+        """A counter that increases whenever the lease filter's table of virtual IPs changes."""
         return int(self._words[_CHANGES])
 
     # -------------------------------------------------------------- addresses
@@ -200,7 +203,10 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def hide_address(self, address: str) -> bool:
-        """Suppress ARP and neighbour advertisements for an address. Return False if it was started or stopped here."""
+        """Suppress ARP and neighbour advertisements for an address, and return whether they are now suppressed.
+
+        An address that the cluster started or stopped on this node is left unchanged.
+        """
         try:
             bpf_syscalls.put_entry(self._addresses, address_key(address), struct.pack("<q", HIDDEN), new=True)
         except FileExistsError:
@@ -230,15 +236,18 @@ class Filter:
         return self._started(address) == STOPPED
 
     def started(self) -> list[str]:
-        """Return the addresses that were started and not stopped since."""
+        """Return the virtual IPs that the lease filter lists as running on this node."""
         return [address for address in self.addresses() if self._started(address) not in (None, STOPPED, HIDDEN)]
 
     def is_stale(self, address: str) -> bool:
-        """Return whether the address was started before the node's last exclusion, and so is blocked."""
+        """Return whether a virtual IP is blocked because this node was excluded from the cluster since its start."""
         return self._started(address) not in (None, STOPPED, HIDDEN, self.epoch)
 
     def stale(self) -> list[str]:
-        """Return the started addresses that are blocked until they are restarted."""
+        """Return the virtual IPs that are blocked because the cluster excluded this node after they started.
+
+        They stay blocked until they are restarted.
+        """
         return [address for address in self.addresses() if self.is_stale(address)]
 
     def addresses(self) -> list[str]:

@@ -11,7 +11,10 @@ from hashell.stack.lease.interfaces import list_addresses
 
 
 def remove_if_unused(found: Filter) -> list[str]:
-    """Remove the filter unless some of its addresses are still assigned, and return those. Raises OSError."""
+    """Remove the lease filter, unless any of its virtual IPs are still assigned on this host.
+
+    Return those addresses. Raises OSError.
+    """
     try:
         here = sorted(list_addresses().intersection(found.addresses()))
     except OSError:
@@ -25,6 +28,9 @@ def remove_if_unused(found: Filter) -> list[str]:
 
 
 def release() -> list[str]:
-    """Remove this network namespace's filter if possible; return the addresses that prevent it. Raises OSError."""
+    """Remove this node's lease filter if it is unused; otherwise return the virtual IPs that still need it.
+
+    Raises OSError.
+    """
     found = Filter.find(pin_directory())
     return [] if found is None else remove_if_unused(found)

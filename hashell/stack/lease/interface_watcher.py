@@ -32,9 +32,10 @@ log = logging.getLogger(__name__)
 
 
 class InterfaceWatcher:
-    """Keeps the lease filter on all interfaces. `failure` is the reason if that is not so, or "".
+    """Keeps the fencing lease's packet filter attached to all network interfaces as they change.
 
-    `notes` is the directory of the executor's address records.
+    `failure` explains why it is not attached, or is "". `notes` is the directory where the executor records started
+    virtual IPs.
     """
 
     def __init__(self, found: Filter, notes: Path) -> None:
@@ -73,12 +74,15 @@ class InterfaceWatcher:
         return self._listed is not None and self._listed.has(address)
 
     def check(self) -> None:
-        """Restore the filter's pins if they are missing; otherwise the executor would assume that there is no lease."""
+        """Pin the lease filter in the BPF file system again if its pins were removed.
+
+        Otherwise the executor would not find the filter, and would assume that there is no lease.
+        """
         if self._retry is None and not self._filter.is_pinned():
             self._begin()
 
     async def close(self) -> None:
-        """Stop watching, and wait until the worker no longer uses the filter."""
+        """Stop watching network interfaces, and wait until the worker thread has finished with the lease filter."""
         self._again = False
         if self._news is not None:
             self._loop.remove_reader(self._news.fileno())

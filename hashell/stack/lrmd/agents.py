@@ -28,7 +28,7 @@ log = logging.getLogger(__name__)
 
 
 class AgentRuns:
-    """Runs the agents that the core requests; `on_end(run, result)` is called once per run."""
+    """Runs resource and alert agents for the executor, and passes each result to a callback exactly once."""
 
     def __init__(
         self, settings: NodeSettings, registry: AgentRegistry, on_end: Callable[[int, OperationResult], None]

@@ -83,14 +83,18 @@ class Executor:
     # --- clients
 
     def connected(self, client: str, *, host: bool = False, privileged: bool = True) -> list[Effect]:
-        """Add a client. `host` marks a cluster node connecting to this remote node."""
+        """Register a new client of the executor.
+
+        `host` means that the executor runs on a remote node and the client is a cluster node.
+        """
         self._clients[client] = _Client(client, host, privileged)
         return []
 
     def client_closed(self, client: str, now: float) -> list[Effect]:
-        """Remove a client and cancel its recurring operations on resources registered with drop-recurring.
+        """Remove a disconnected executor client, and cancel the recurring operations that it requested.
 
-        A cluster node's operations continue while another cluster node has taken over the connection.
+        This affects only resources registered with the drop-recurring option. On a remote node, a cluster node's
+        operations continue if another cluster node has taken over the connection.
         """
         effects: list[Effect] = []
         known = self._clients.pop(client, None)
@@ -133,11 +137,11 @@ class Executor:
         return handler(request)
 
     def refuse(self, client: str, request_id: int, *, denied: bool) -> list[Effect]:
-        """Reject a request with EACCES if `denied`, otherwise with EOPNOTSUPP."""
+        """Reject a client request as not permitted (EACCES) or as unsupported (EOPNOTSUPP)."""
         return self.acknowledge(client, request_id, -(messages.EACCES if denied else messages.EOPNOTSUPP))
 
     def acknowledge(self, client: str, request_id: int, rc: int = 0) -> list[Effect]:
-        """Reply with `rc` to a request that the core does not process itself."""
+        """Reply with only a return code to a client request that was handled outside the executor's state machine."""
         self._call_id += 1
         return [ReplyClient(client, request_id, messages.reply("process_lrmd_message", rc, self._call_id))]
 
@@ -295,7 +299,10 @@ class Executor:
         return [self._reply(request, -messages.EOPNOTSUPP)]
 
     def agent_ended(self, run: int, result: OperationResult, now: float, wall: float) -> list[Effect]:
-        """Handle an agent's result. `wall` is the current time in epoch seconds."""
+        """Record and report the result of a finished resource or alert agent.
+
+        `wall` is the current time in epoch seconds.
+        """
         alert = self._alerts.pop(run, None)
         if alert is not None:
             return self._alert_finished(alert, result, now, wall)

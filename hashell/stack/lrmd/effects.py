@@ -1,4 +1,4 @@
-"""Effects specific to the executor's core."""
+"""I/O requests (effects) that only the executor's state machine returns."""
 
 from __future__ import annotations
 

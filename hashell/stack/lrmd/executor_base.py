@@ -50,7 +50,10 @@ class ExecutorBase(Daemon[Executor]):
         }
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
-        """Return the agent classes to use. Subclasses filter and configure them."""
+        """Select the agent classes, such as ocf or systemd, that this executor runs: by default, all.
+
+        Subclasses filter and configure them.
+        """
         return classes
 
     def make_core(self) -> Executor:

@@ -45,7 +45,10 @@ class QueuedOperation(Operation):
         return self.action == action and self.interval_ms == interval_ms
 
     def ended(self, result: OperationResult, now: float, wall: float) -> None:
-        """Store a run's result with its timings. `wall` is the current time in epoch seconds."""
+        """Store the result of the operation's latest execution, with its timestamps and durations.
+
+        `wall` is the current time in epoch seconds.
+        """
         changed, before = 0, self.result
         if self.recurring:
             same = self.cancelled or (result.rc, result.status) == (before.rc, before.status)

@@ -27,7 +27,10 @@ from hashell.stack.wire.lrmd.messages import NOTIFY_CHANGES_ONLY
 
 
 class Queues:
-    """The registered resources and their operations. `tell(op)` returns the effects that report a result."""
+    """The executor's registered resources, each with a queue that runs its operations one at a time.
+
+    The constructor takes a callback that returns the effects for reporting an operation's result.
+    """
 
     def __init__(self, tell: Callable[[QueuedOperation], list[Effect]]) -> None:
         self.resources: dict[str, Resource] = {}
@@ -70,7 +73,7 @@ class Queues:
         return self.advance(resource, now)
 
     def advance(self, resource: Resource, now: float) -> list[Effect]:
-        """Start the head of the queue unless something is active or its start delay has to pass first."""
+        """Start a resource's next queued operation, unless another is running or a start delay must pass first."""
         if resource.active or not resource.queue:
             return []
         op = resource.queue[0]
@@ -94,7 +97,10 @@ class Queues:
         return [RunAgent(op.serial, job)]
 
     def finished(self, run: int, result: OperationResult, now: float, wall: float) -> list[Effect] | None:
-        """Record a run's result and start the next operation; None for an unknown run. `wall` is in epoch seconds."""
+        """Report a finished agent's result, and start the resource's next queued operation.
+
+        Return the effects, or None if the execution id is unknown. `wall` is in epoch seconds.
+        """
         resource, op = self._runs.pop(run, (None, None))
         if resource is None or op is None:
             return None
@@ -130,7 +136,7 @@ class Queues:
         return CancelTimer(name)
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """Handle the end of a start delay or interval. A timer that was cancelled meanwhile is ignored."""
+        """Make an operation runnable when its start delay or repeat interval ends. Cancelled timers are ignored."""
         resource, op = self._timed.pop(name, (None, None))
         if resource is None or op is None:
             return []

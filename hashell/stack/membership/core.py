@@ -62,7 +62,7 @@ class RingConfig:
 
     @classmethod
     def simple(cls, node_id: int, members: tuple[int, ...], token_ms: int = 1000, **votes: Any) -> RingConfig:
-        """Return a configuration for `members` with one vote each and Corosync's defaults."""
+        """Return Corosync's default Totem and quorum settings for the given nodes, with one vote each."""
         totem = TotemConfig.derive(node_id, members, token_ms)
         return cls(totem, VoteConfig(node_id, expected=len(members), node_count=len(members), **votes))
 
@@ -239,7 +239,10 @@ class RingNode:
 
     @property
     def silence(self) -> float:
-        """The delay before a lost node is reported locally, in seconds after the old ring's last token."""
+        """The seconds to wait before reporting a node as lost, so that its fencing lease has expired.
+
+        They count from the previous ring's last token. Without leases, the value is 0.
+        """
         return max(self.totem.config.silence, self.told_silence) if self._brisk else 0.0
 
     @property
@@ -329,7 +332,7 @@ class RingNode:
         return 2 * len(members) > configured >= 2 * max(map(rings.count, rings), default=0)
 
     def _report_new_ring(self) -> None:
-        """Report the pending new ring to the services and start their synchronisation."""
+        """Notify the Corosync services of a membership change not yet reported, and start their synchronisation."""
         if self._untold is None:
             return
         (members, ring), self._untold = self._untold, None
@@ -346,7 +349,10 @@ class RingNode:
             raise Refused(CsError.TRY_AGAIN)
 
     def _sync_call(self, function: Callable[..., Any], *args: Any) -> None:
-        """Run a synchronisation step. Its messages are sent at once; others are held until synchronisation ends."""
+        """Run a step of the service synchronisation that follows a membership change.
+
+        Its messages are sent at once, whereas all others are held until synchronisation ends.
+        """
         before, self._in_sync_step = self._in_sync_step, True
         function(*args)
         self._in_sync_step = before

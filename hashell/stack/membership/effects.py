@@ -30,7 +30,7 @@ class SendPacket(Effect):
 
 @dataclass(frozen=True, slots=True)
 class StoreRingId(Effect):
-    """Write the ring sequence number to stable storage before anything later in the list is done."""
+    """Effect: save the ring sequence number to disk before any later effect is executed."""
 
     seq: int
 
@@ -121,21 +121,24 @@ class ExpectedVotesChanged(Effect):
 
 @dataclass(frozen=True, slots=True)
 class StoreExpectedVotes(Effect):
-    """Votequorum: write the expected-votes tracking barrier to stable storage."""
+    """Effect: save the highest expected votes seen so far to disk, for `expected_votes_tracking`."""
 
     expected: int
 
 
 @dataclass(frozen=True, slots=True)
 class SyncState(Effect):
-    """Synchronisation has started (True) or finished (False). Clients must wait while it runs."""
+    """Effect: report that service synchronisation after a membership change began (True) or ended (False).
+
+    Clients must wait while it runs.
+    """
 
     running: bool
 
 
 @dataclass(frozen=True, slots=True)
 class KeyChanged(Effect):
-    """cmap: a tracked key changed, for one tracker. event: 1 delete, 2 modify, 4 add."""
+    """Effect: notify a subscribed client that a cmap key changed. `event` is 1 (delete), 2 (modify) or 4 (add)."""
 
     client: int
     track: int
@@ -147,7 +150,7 @@ class KeyChanged(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReloadConfig(Effect):
-    """cfg: read corosync.conf again, because node `nodeid` asked every member to."""
+    """Effect: reload corosync.conf, because a node requested a cluster-wide reload."""
 
     nodeid: int
 
@@ -169,7 +172,7 @@ class AskShutdown(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ShutdownReply(Effect):
-    """cfg: the answer (cs_error_t) to the client that asked for a shutdown."""
+    """Effect: answer a client's shutdown request with a Corosync result code (cs_error_t)."""
 
     client: int
     code: int

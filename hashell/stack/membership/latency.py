@@ -18,7 +18,10 @@ class LatencyHistory:
         self._worst: dict[int, float] = {}
 
     def note(self, seconds: float, steady: float) -> None:
-        """Record a delay. `steady` is the current monotonic time."""
+        """Record a latency sample in seconds, keeping the highest of each minute.
+
+        `steady` is the current monotonic time.
+        """
         minute = int(steady // 60)
         if minute not in self._worst:
             self._worst = {m: late for m, late in self._worst.items() if m > minute - _MINUTES}
@@ -29,7 +32,10 @@ class LatencyHistory:
         return max(self._recent_maxima(steady), default=0.0)
 
     def usual(self, steady: float) -> float:
-        """Return roughly the 95th percentile of the per-minute maxima in seconds, always excluding the highest."""
+        """Return the typical peak latency of the last hour in seconds, ignoring outliers.
+
+        This is roughly the 95th percentile of each minute's maximum, always excluding the highest.
+        """
         found = self._recent_maxima(steady)
         return found[-2 - len(found) // _MINUTES_PER_OUTLIER] if len(found) > 1 else 0.0
 

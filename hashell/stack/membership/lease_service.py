@@ -76,7 +76,10 @@ class LeaseHolder:
     # -------------------------------------------------------------- lifecycle
 
     async def start(self) -> None:
-        """Adopt the filter left by a previous daemon. A new filter is created only once leases are requested."""
+        """Start the fencing lease service, reusing any kernel packet filter that a previous daemon left.
+
+        A new filter is created only once leases are requested.
+        """
         if self.host.settings.embedded:
             self._failure = "an embedded node has no network interfaces of its own"
         else:
@@ -216,10 +219,10 @@ class LeaseHolder:
             )
 
     def _publish(self) -> None:
-        """Publish the lease state in cmap.
+        """Publish the state of this node's fencing lease in cmap: `none`, `held` or `muted`.
 
-        `muted` means that a resource must be stopped. A node that only lacks a majority stays `held`, because its
-        traffic resumes when the majority returns.
+        `muted` means that a virtual IP is blocked and its resource must be stopped. A node that only lacks a majority
+        stays `held`, because its traffic resumes when the majority returns.
         """
         lease, cmap = self.ring.lease, self.host.node.cmap
         until = lease.until()

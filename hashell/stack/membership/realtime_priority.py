@@ -24,7 +24,10 @@ log = logging.getLogger(__name__)
 
 
 def raise_priority(sched_rr: bool, priority: str) -> str:
-    """Apply the requested scheduling as far as permitted, and describe the result. Needs a running event loop."""
+    """Give this process real-time priority or a nice value, as configured and as far as permitted.
+
+    Return the resulting priority as text. Needs a running event loop.
+    """
     if sched_rr:
         level = (os.sched_get_priority_min if priority == "min" else os.sched_get_priority_max)(os.SCHED_RR)
         try:

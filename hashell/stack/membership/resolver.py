@@ -16,7 +16,10 @@ class NameNotResolved(Exception):
 
 
 class NameResolver:
-    """A cache of host name lookups. While `patient` is true, lookups block instead of using the cache."""
+    """A cache of host name lookups that keeps slow DNS from stalling the membership daemon.
+
+    While `patient` is true, lookups block instead of using the cache.
+    """
 
     def __init__(self) -> None:
         self.patient = True
@@ -46,9 +49,9 @@ class NameResolver:
         return bool(self._wanted)
 
     async def ask(self) -> bool:
-        """Resolve the requested names in a thread and return whether any result changed.
+        """Refresh the cached host name lookups in a thread, and return whether any result changed.
 
-        A name that no longer resolves keeps its cached address.
+        Only names used since the last refresh are resolved. A name that no longer resolves keeps its cached address.
         """
         wanted, self._wanted = list(self._wanted), {}
         answers = await asyncio.to_thread(lambda: {key: _try_look_up(*key) for key in wanted})

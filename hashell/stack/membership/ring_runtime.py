@@ -98,7 +98,10 @@ class RingHost:
         self._actions = self._action_table()
 
     def serve(self, services: Sequence[LocalService]) -> None:
-        """Register services that start and stop with the node. They receive their effects in the order given."""
+        """Register local services that start and stop with the membership daemon.
+
+        Events are passed to them in the order given.
+        """
         self.services += services
         for kind in {kind: None for service in services for kind in service.effects}:
             wanting = [service.effect for service in services if kind in service.effects]
@@ -208,7 +211,7 @@ class RingHost:
             self.node.totem.stalled(lost)
 
     def perform(self, effects: list[Effect]) -> None:
-        """Carry out effects in order."""
+        """Execute, in order, the I/O requests (effects) that the membership state machine returned."""
         actions = self._actions
         for effect in effects:
             actions[type(effect)](effect)

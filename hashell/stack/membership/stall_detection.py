@@ -46,9 +46,10 @@ class Stalls:
         self._before: Clocks | None = None
 
     def beat(self, steady: float) -> tuple[float, bool]:
-        """Record how late the fast timer fired. Return its next deadline and whether `tick` is due as well.
+        """Measure scheduling latency from how late a high-frequency timer fired.
 
-        Ticks alone would miss most short pauses of the process or its virtual machine.
+        Return the timer's next deadline, and whether the less frequent stall check (`tick`) is due. That check alone
+        would miss most short pauses of the process or its virtual machine.
         """
         late = steady - self._due if self._due else 0.0
         self.lateness.note(late, steady)

@@ -59,7 +59,7 @@ class Schedule:
 
     @property
     def scores(self) -> list[str]:
-        """Lines of the score listing, in the order they were produced."""
+        """The placement scores as text lines in crm_simulate's format, in the order they were produced."""
         return self.working_set.scores
 
 

@@ -52,7 +52,10 @@ class Kind:
 
 
 class Entry:
-    """One factor in a resource's placement. `node` is None for all nodes; `value` is None if no score applies."""
+    """A recorded cause, such as a constraint's score, that influenced where the scheduler placed a resource.
+
+    `node` is None if it applies to all nodes, and `value` is None if it has no score.
+    """
 
     __slots__ = ("kind", "rsc", "node", "value", "id", "other", "after")
 
@@ -113,13 +116,19 @@ class Ledger:
         self.entries.append(Entry(kind, rsc, node, value, id, other))
 
     def location(self, rsc: Resource, location: Location, health: str) -> None:
-        """Record the scores of a location constraint. `health` is the id of the implicit node health constraints."""
+        """Record the node scores that a location constraint gives a resource.
+
+        `health` is the id of the implicit node health constraints, which are recorded as a separate cause.
+        """
         kind = Kind.HEALTH if health and location.id == health else Kind.LOCATION
         for copy in location.nodes:
             self.entries.append(Entry(kind, rsc, copy.node, copy.score, location.id))
 
     def colocation(self, kind: str, rsc: Resource, before: Mapping[str, int], coloc: Colocation) -> None:
-        """Record how a colocation changed the resource's node scores from `before` (keyed by node id)."""
+        """Record how a colocation constraint changed a resource's node scores.
+
+        `before` has the previous scores by node id.
+        """
         other = coloc.primary if kind == Kind.COLOCATION else coloc.dependent
         for id, entry in rsc.allowed_nodes.items():
             old = before.get(id)
@@ -146,15 +155,18 @@ class Ledger:
         self.losses.append(ClearedFlag(action, flag, cause, id))
 
     def mark(self) -> int:
-        """Return the current position in the ledger, for a later call to `forget`."""
+        """Return the current position in the scheduler's decision log, so that later entries can be rolled back."""
         return len(self.entries)
 
     def forget(self, mark: int, rsc: Resource) -> None:
-        """Drop the entries added since `mark` for the resource and its descendants, to undo a trial assignment."""
+        """Roll a resource's decision log entries back to a saved position, to undo a trial node assignment.
+
+        This includes the entries of its descendants.
+        """
         parts = list(rsc.walk())
         self.entries[mark:] = [entry for entry in self.entries[mark:] if entry.rsc not in parts]
 
 
 def scores_of(table: Mapping[str, ScoredNode]) -> dict[str, int]:
-    """Return a snapshot of the scores by node id, for `Ledger.colocation`."""
+    """Return a copy of a resource's scores by node id, to compare with after a colocation is applied."""
     return {id: entry.score for id, entry in table.items()}

@@ -131,7 +131,7 @@ class Act:
 
 
 class Rel:
-    """Bits of a relation between two actions (docs/reference/scheduler-actions.md 11.1)."""
+    """The flag bits of an ordering between two actions (docs/reference/scheduler-actions.md 11.1)."""
 
     NONE = 0
     ORDERED = 1 << 0

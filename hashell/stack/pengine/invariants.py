@@ -43,7 +43,7 @@ def _check_assignments(ws: WorkingSet) -> None:
 
 
 def _check_graph(ws: WorkingSet, graph: _Element) -> None:
-    """Assert that every trigger is an action in the graph and that the graph has no cycle."""
+    """Assert that the transition graph contains every action's prerequisites and has no cycle."""
     inputs: dict[str, list[str]] = {}
     for synapse in graph.iterchildren("synapse"):
         action = synapse[0][0]

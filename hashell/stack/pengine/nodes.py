@@ -30,7 +30,10 @@ def to_single_precision(value: float) -> float:
 
 
 def is_node_available(node: Node, guest: bool = False) -> bool:
-    """Return whether the node can run resources. With `guest`, a guest node's launcher must also be assigned."""
+    """Return whether a node can run resources.
+
+    With `guest`, a guest node qualifies only if its container or virtual machine has been assigned to a host.
+    """
     if not node.online or node.shutdown or node.unclean or node.standby or node.maintenance:
         return False
     if guest and node.is_guest():
@@ -78,7 +81,10 @@ def utilization_value(table: dict[str, str], name: str) -> int:
 
 
 def compare_capacity(one: Node, two: Node) -> int:
-    """Compare two nodes' free capacity. The result is negative if the first leads in more attributes."""
+    """Compare two nodes' free capacity, and return a negative number if the first has more.
+
+    The node that is ahead in more utilization attributes counts as having more.
+    """
     result = 0
     for name in one.utilization:
         a, b = utilization_value(one.utilization, name), utilization_value(two.utilization, name)

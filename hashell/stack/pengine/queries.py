@@ -35,7 +35,10 @@ def instance_number(rsc: Resource) -> int:
 
 
 def role_of(rsc: Resource, current: bool) -> int:
-    """Return the current or next role: the highest child role for a group or clone, and UNKNOWN for a bundle."""
+    """Return a resource's current or next role.
+
+    A group or clone has the highest role of its children. A bundle's role is UNKNOWN.
+    """
     if rsc.variant == Variant.PRIMITIVE:
         return rsc.orig_role if current else rsc.next_role
     if rsc.variant == Variant.BUNDLE:
@@ -97,7 +100,10 @@ def _bundle_active(rsc: Resource, all_parts: bool) -> bool:
 
 
 def active_node(rsc: Resource) -> tuple[Node | None, int, int]:
-    """Return the resource's current node, the number of nodes it is active on, and how many are online and clean."""
+    """Return a resource's current node and two counts of the nodes on which it is active.
+
+    The first count includes all such nodes, the second only those that are online and need no fencing.
+    """
     if rsc.variant == Variant.BUNDLE:
         return _select_current_node(rsc, _bundle_nodes(rsc))
     return _select_current_node(rsc, rsc.active_nodes)

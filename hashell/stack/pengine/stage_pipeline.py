@@ -17,9 +17,10 @@ if TYPE_CHECKING:
 
 
 def decide(ws: WorkingSet) -> None:
-    """Place the resources, create and order their actions, and store the transition in `ws.steps`.
+    """Run the scheduler's stages: assign resources to nodes, then create and order the necessary actions.
 
-    Each stage processes all resources before the next one begins.
+    The transition is stored in the working set's `steps`. Each stage processes all resources before the next one
+    begins.
     """
     with raised_recursion_limit(sum(1 for top in ws.resources for _ in top.walk())):
         add_internal_constraints(ws)

@@ -52,7 +52,7 @@ class Node:
         self.num_resources = 0  #: resources assigned here in this run
 
     def copy(self) -> ScoredNode:
-        """Return a new ScoredNode with this node's score and probe mode."""
+        """Return a per-resource view of this node (a ScoredNode), initialized with its score and probe mode."""
         return ScoredNode(self, self.score, self.probe_mode)
 
     def is_guest(self) -> bool:
@@ -72,7 +72,7 @@ class Node:
 
 
 class ScoredNode:
-    """A node with an assignment score: the value type of allowed_nodes, probed_nodes and location lists."""
+    """A node paired with its placement score for one resource or location constraint."""
 
     __slots__ = ("node", "score", "count", "probe_mode")
 

@@ -125,6 +125,6 @@ class WorkingSet:
         return self.now.epoch()
 
     def note_change(self, epoch: int | None) -> None:
-        """Request a scheduler rerun at `epoch`, if that is in the future and earlier than any requested so far."""
+        """Request that the scheduler run again at a future Unix time, unless an earlier rerun is already due."""
         if epoch is not None and epoch > self.now_s() and (self.recheck_by == 0 or epoch < self.recheck_by):
             self.recheck_by = epoch

@@ -132,7 +132,7 @@ class Qdevice:
     # ----------------------------------------------------------------- inputs
 
     def start(self) -> list[Effect]:
-        """Start connecting to the server. Call once the ring, its members and the nodelist are known."""
+        """Start connecting to corosync-qnetd. The cluster membership and node list must already be known."""
         self._connect()
         return self._take()
 
@@ -148,7 +148,7 @@ class Qdevice:
         return self._take()
 
     def closed(self, reason: str) -> list[Effect]:
-        """Handle a failed or lost connection: vote no and schedule a reconnect."""
+        """Handle a failed or lost connection to corosync-qnetd: withhold the quorum vote and reconnect later."""
         self._down(reason, close=False)
         return self._take()
 
@@ -206,7 +206,10 @@ class Qdevice:
         return self._take()
 
     def quorum(self, quorate: bool, nodes: tuple[tuple[int, int], ...]) -> list[Effect]:
-        """Forward the quorum state and the (node id, state) pairs to the server, omitting the device itself (id 0)."""
+        """Send corosync-qnetd this partition's quorum status and the state of each node.
+
+        The quorum device's own entry (node id 0) is omitted.
+        """
         self.quorate = quorate
         self.nodes = tuple((node, state) for node, state in nodes if node)
         if self.state is State.RUNNING and self._listed:
@@ -214,7 +217,7 @@ class Qdevice:
         return self._take()
 
     def configuration(self, nodes: tuple[int, ...]) -> list[Effect]:
-        """Record the configured node ids, and send them to the server if they changed."""
+        """Record the ids of the configured cluster nodes, and send them to corosync-qnetd if they changed."""
         changed, self.configured = nodes != self.configured, nodes
         if changed and self.state is State.RUNNING:
             self._send(m.config_list(self._next(), False, nodes))
@@ -274,7 +277,7 @@ class Qdevice:
             self._send(m.quorum_list(self._next(), self.quorate, self.nodes))
 
     def _report_membership(self) -> None:
-        """Send the current membership to the server, after running the heuristics if they are enabled."""
+        """Send the cluster membership to corosync-qnetd, after running any configured heuristics commands."""
         self._listed = False
         if self.config.heuristics == "off":
             self._list_members()

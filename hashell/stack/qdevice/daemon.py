@@ -194,7 +194,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         await super().close()
 
     def _lost(self) -> None:
-        """Exit because the membership daemon is gone or the device was removed from its configuration."""
+        """Exit the quorum device daemon because the membership daemon is gone or no longer configures a device."""
         self.end(ExitCode.OK if self.stop.is_set() else ExitCode.ERROR)
 
     async def _nodes(self) -> tuple[int, ...]:
@@ -235,7 +235,10 @@ class QdeviceDaemon(Daemon[Qdevice]):
         self._examination = self.tasks.start(self._run_heuristics(effect))
 
     async def _run_heuristics(self, effect: RunHeuristics) -> None:
-        """Run all heuristics commands in parallel, and report to the core whether all succeeded in time."""
+        """Run the quorum device's heuristics commands in parallel, and pass the result to its state machine.
+
+        The run passes only if all commands succeed in time.
+        """
         async with asyncio.TaskGroup() as group:
             runs = [group.create_task(run_heuristic(command, effect.seconds)) for command in self._commands]
         self.perform(self.core.heuristics_finished(effect.number, all(run.result() for run in runs)))

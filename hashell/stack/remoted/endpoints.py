@@ -42,7 +42,10 @@ class RelayGate(Gate):
 
 
 class Endpoints:
-    """The relaying IPC servers. They refuse clients while no cluster node is connected."""
+    """A remote node's local IPC servers, which forward requests to the cluster's daemons.
+
+    They refuse clients while no cluster node is connected.
+    """
 
     def __init__(self, settings: NodeSettings, relay: Relay) -> None:
         self._relay = relay
@@ -72,7 +75,7 @@ class Endpoints:
             await server.close()
 
     def follow(self) -> None:
-        """Accept or refuse clients, depending on whether a cluster node is connected."""
+        """Make a remote node's IPC proxy accept local clients only while a cluster node is connected."""
         for server in self._servers:
             relayed = self._relay.host and server.service != _NOT_HERE
             server.refusal = 0 if relayed else errno.EREMOTEIO

@@ -44,7 +44,10 @@ class _Session:
 
 
 class Relay:
-    """Manages the proxy sessions. `send(host, element)` sends a notification to a connected cluster node."""
+    """Proxies IPC sessions from programs on a remote node to the daemons on a connected cluster node.
+
+    The callback `send(host, element)` sends a notification to a cluster node.
+    """
 
     def __init__(self, send: Callable[[str, etree._Element], None]) -> None:
         self._send = send
@@ -53,7 +56,7 @@ class Relay:
 
     @property
     def host(self) -> str:
-        """The cluster node that new sessions go to; '' when there is none."""
+        """The connected cluster node through which new IPC sessions are proxied, or '' if there is none."""
         return self._hosts[-1] if self._hosts else ""
 
     def add_host(self, host: str) -> None:
@@ -73,7 +76,10 @@ class Relay:
     # -- programs --------------------------------------------------------------------------------------------
 
     def open(self, service: str, program: Program, pid: int, user: str) -> str:
-        """Open a session with a cluster service and return its ID. Requires a connected `host`."""
+        """Open a proxied IPC session from a local program to a cluster daemon, and return the session id.
+
+        A cluster node must be connected.
+        """
         ident = str(uuid.uuid4())
         name = f"proxy-{service}-{pid}-{ident[:8]}"
         self._sessions[ident] = _Session(ident, self.host, name, user, program)
@@ -81,7 +87,10 @@ class Relay:
         return ident
 
     def ask(self, ident: str, request: Request) -> None:
-        """Queue a request for forwarding. The session is closed if too many are waiting."""
+        """Queue a local program's IPC request for forwarding to the cluster.
+
+        The program's session is closed if too many requests are waiting.
+        """
         session = self._sessions.get(ident)
         if session is None:
             return
@@ -110,7 +119,10 @@ class Relay:
     # -- the cluster -----------------------------------------------------------------------------------------
 
     def heard(self, host: str, element: etree._Element) -> None:
-        """Handle a cluster node's proxy message. Unknown sessions are already closed at both ends and are ignored."""
+        """Deliver a proxied IPC response, event or disconnect from a cluster node to the local program.
+
+        Messages for unknown sessions are ignored, because both ends have already closed them.
+        """
         session = self._sessions.get(element.get("lrmd_ipc_session") or "")
         if session is None or session.host != host:
             return

@@ -33,7 +33,10 @@ def newest(names: Iterable[str]) -> str:
 
 
 def read_files(answer: etree._Element) -> dict[str, str]:
-    """Return the schema files in a reply, skipping names that could escape the directory."""
+    """Return the contents of the CIB schema files sent by the cluster, by file name.
+
+    Names that would allow path traversal are skipped.
+    """
     files = {found.get("path") or "": found.text or "" for found in answer.iter("file")}
     return {name: text for name, text in files.items() if _FILE.fullmatch(name)}
 
@@ -73,7 +76,7 @@ class SchemaRequest:
                 self._on_files(read_files(element))
 
     def event(self, element: etree._Element) -> None:
-        """Ignore events; none were requested."""
+        """Ignore an IPC event, because the schema download subscribes to none."""
 
     def close(self) -> None:
-        """Do nothing; the request is repeated when the next cluster node connects."""
+        """Ignore the end of the IPC session; the schemas are requested again when a cluster node connects."""

@@ -17,7 +17,7 @@ from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 
 def serve(file: str) -> int:
-    """Run the daemon with the settings in `file`, or the system defaults, and return its exit code."""
+    """Run the remote node daemon with a settings file or the system defaults, and return its exit code."""
     sanitize_path(os.environ)
     try:
         settings = read_settings(Path(file)) if file else NodeSettings()

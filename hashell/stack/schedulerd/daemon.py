@@ -39,7 +39,7 @@ _LEVELS = {Severity.ERROR: logging.ERROR, Severity.WARNING: logging.WARNING, Sev
 
 
 class SchedulerDaemon(Daemon[None]):
-    """Serves `pe_calc` requests."""
+    """The scheduler daemon, which computes a transition graph for each CIB sent in a `pe_calc` request."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "schedulerd")

@@ -52,7 +52,7 @@ class Callers:
 
 
 def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:
-    """Return events that tell asynchronous callers the remaining timeout of their command."""
+    """Build the events that notify the fencer's asynchronous clients of their requests' remaining timeout."""
     effects: list[Effect] = []
     for call in calls:
         if not call.options & CallOption.SYNC:

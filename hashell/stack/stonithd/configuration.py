@@ -112,7 +112,7 @@ def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingCo
 
 
 def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
-    """Return the device's definition for this node, or None if the node may not use it."""
+    """Return a fence device's agent and parameters for the local node, or None if the node may not use it."""
     if (node := find_allowed_node(rsc, local)) is None:
         return None
     from hashell.stack.pengine.operations.parameters import parameters

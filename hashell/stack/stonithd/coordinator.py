@@ -37,7 +37,7 @@ from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome, S
 
 
 def begin(drive: OwnedOperation) -> list[Effect]:
-    """Start an operation by querying all fencers for capable devices."""
+    """Start a fencing operation by asking all nodes which of their devices can fence the target."""
     op = drive.op
     drive.level = min(drive.levels, default=0)
     drive.phase = _first_phase(drive)
@@ -57,7 +57,7 @@ def begin(drive: OwnedOperation) -> list[Effect]:
 
 
 def handle_query_reply(drive: OwnedOperation, host: str, answer: etree._Element) -> list[Effect]:
-    """Record a peer's query reply, and proceed if enough devices are known."""
+    """Record which fence devices a peer can use on the target, and start fencing if enough are known."""
     if host in drive.answers:
         return []
     drive.answers[host] = PeerAnswer(host, read_offers(answer, drive.op.action))
@@ -70,7 +70,7 @@ def handle_query_reply(drive: OwnedOperation, host: str, answer: etree._Element)
 
 
 def handle_query_timeout(drive: OwnedOperation) -> list[Effect]:
-    """Proceed with the replies received so far when the query times out."""
+    """Continue a fencing operation with the devices known so far when peers do not answer its query in time."""
     drive.all_in = drive.overdue = True
     if not drive.started:
         return _start(drive)
@@ -78,7 +78,7 @@ def handle_query_timeout(drive: OwnedOperation) -> list[Effect]:
 
 
 def handle_action_result(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
-    """Handle the result of a delegated action, and continue with the next device, peer or level."""
+    """Handle the result of a fencing action run by a peer, and continue with the next device, peer or level."""
     if drive.resetting and _is_target(drive, host):
         return watchdog_wait.handle_target_reply(drive, host, outcome) + _advance(drive)
     if host != drive.peer:
@@ -110,14 +110,17 @@ def handle_total_timeout(drive: OwnedOperation, timed_out: Outcome) -> list[Effe
 
 
 def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
-    """Resume self-fencing after giving the target's fencer time to announce its identity and watchdog."""
+    """Resume watchdog fencing of a node after a pause in which it could report whether it has a watchdog."""
     if not drive.resetting or drive.op.outcome is not None:
         return []
     return watchdog_wait.repeat_request(drive, has_watchdog=has_watchdog) + _advance(drive)
 
 
 def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
-    """Stop waiting for a departed peer. The target's own departure does not prove that it was fenced."""
+    """Continue a fencing operation without a peer that has left the cluster.
+
+    If that peer is the target, its departure does not prove that it was fenced.
+    """
     if host in drive.expected and host not in drive.answers:
         drive.expected.remove(host)
         _count(drive)
@@ -162,7 +165,7 @@ def _phases(drive: OwnedOperation, level: list[str]) -> tuple[str, ...]:
 
 
 def _is_powering_back_on(drive: OwnedOperation) -> bool:
-    """Return whether a reboot performed as `off` and `on` has reached `on`, so the target is already fenced."""
+    """Return whether a fencing reboot, split into `off` and `on` steps, has already powered the target off."""
     return drive.phase == "on" and drive.op.action == "reboot"
 
 
@@ -256,7 +259,10 @@ def _failure(drive: OwnedOperation) -> Outcome:
 
 
 def _change_level(drive: OwnedOperation) -> bool:
-    """Switch to the next level that a peer can start, wrapping around; return False if there is none."""
+    """Move a fencing operation to the next usable fencing level, and return False if there is none.
+
+    After the last level, the search continues with the first.
+    """
     before = drive.level, drive.position, drive.phase
     for number in [n for n in drive.levels if n > drive.level] + [n for n in drive.levels if n <= drive.level]:
         drive.level, drive.position = number, 0
@@ -275,7 +281,7 @@ def _agent_timeout(drive: OwnedOperation, offer: Offer, phase: str) -> int:
 
 
 def _device_time(drive: OwnedOperation, offer: Offer, phase: str) -> int:
-    """Return the seconds that a device may take, its own delay included."""
+    """Return the seconds that a fence device may take for an action: its timeout plus its configured delay."""
     return _agent_timeout(drive, offer, phase) + (offer.delays.get(phase, 0) if drive.delay >= 0 else 0)
 
 
@@ -291,7 +297,7 @@ def _requested_delay(drive: OwnedOperation, offers: list[Offer]) -> int:
 
 
 def _delegate(drive: OwnedOperation, chosen: PeerAnswer, device: str) -> list[Effect]:
-    """Delegate the current action to the chosen peer, and start its timeouts."""
+    """Ask the chosen peer to execute a fencing operation's current action, and start the timeout timers."""
     op = drive.op
     drive.peer, drive.device = chosen.host, device
     if drive.reset_seconds and _is_target(drive, chosen.host) and _has_watchdog_only(chosen):
@@ -320,7 +326,7 @@ def _has_watchdog_only(answer: PeerAnswer) -> bool:
 
 
 def _compute_total_timeout(drive: OwnedOperation) -> float:
-    """Return the total timeout in seconds for all devices of all levels."""
+    """Return a fencing operation's overall timeout in seconds, enough to try every device of every level."""
     offers = [offer for answer in drive.answers.values() for offer in answer.offers.values()]
     calls = [(device, phase) for level in drive.levels.values() for phase in _phases(drive, level) for device in level]
     if drive.op.action == "on":

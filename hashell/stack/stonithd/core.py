@@ -94,7 +94,7 @@ class Fencer(Operations):
         return []
 
     def client_closed(self, client: str, at: InputContext) -> list[Effect]:
-        """Forget a disconnected client. Its operations continue."""
+        """Forget a disconnected client of the fencer. The fencing operations that it requested continue."""
         self._clients.closed(client)
         return []
 
@@ -140,9 +140,10 @@ class Fencer(Operations):
         return self.table.replace_cib([*self._configured, *([own] if own else [])], now)
 
     def watchdog(self, resets_in: int, at: InputContext, *, guarded: bool) -> list[Effect]:
-        """Update the local watchdog state, announce changes, and leave the cluster if that state is unsafe.
+        """Record this node's watchdog timeout, and announce any change to the other fencers.
 
-        `resets_in` is the watchdog timeout in milliseconds, 0 for none. `guarded` means that sbd or hashell feeds it.
+        The node leaves the cluster if peers would wrongly rely on it to self-fence. `resets_in` is the timeout in
+        milliseconds, 0 for none. `guarded` means that sbd or hashell feeds the watchdog.
         """
         selves, effects = self._selves, list[Effect]()
         if resets_in != selves.resets_in:
@@ -227,7 +228,7 @@ class Fencer(Operations):
         return self._carry_out(op, call)
 
     def _is_alive(self, node: str) -> bool:
-        """Return whether a node is certainly running, as a member of the cluster or of the fencers' group."""
+        """Return whether a node is certainly running, because it is in the cluster or the fencers' CPG group."""
         return node in self._ring or self._is_member(node)
 
     def _is_member(self, node: str) -> bool:
@@ -250,7 +251,7 @@ class Fencer(Operations):
         return effects
 
     def _is_excluded(self, node: str) -> bool:
-        """Return whether this partition has quorum without `node`."""
+        """Return whether the local partition has quorum and the given node is not part of it."""
         return self._quorate and node not in self._ring
 
     def set_timing(self, ring: RingTiming, at: InputContext) -> None:
@@ -265,7 +266,10 @@ class Fencer(Operations):
         at: InputContext,
         resumed: Sequence[str] = (),
     ) -> list[Effect]:
-        """Handle a membership change of the fencers' group. The `resumed` fencers rejoined without restarting."""
+        """Update the pending fencing operations after peer fencers joined or left the CPG group.
+
+        `resumed` lists the nodes whose fencer rejoined without restarting.
+        """
         before, self._members = self._members, list(members)
         for name in left:
             self._ring.fencer_left(name)

@@ -56,7 +56,7 @@ def support_of(meta: AgentMetadata) -> Support:
 
 @dataclass
 class Device:
-    """One registered device. `meta` is None until the agent's metadata is known."""
+    """A registered fence device. `meta` is its agent's metadata, or None until that has been fetched."""
 
     id: str
     agent: str
@@ -152,9 +152,10 @@ class Device:
         return spec is not None and (spec.automatic or self.provides_unfencing)
 
     def allowed_on(self, action: str, target: str, local: str, allow_self: bool) -> bool:
-        """Return whether this node may run the action on the target.
+        """Return whether the local node may use this fence device for an action on the target node.
 
-        Self-fencing requires `allow_self`, and `on_target` actions can run only on the target.
+        A node may fence itself only if `allow_self` is true. Actions that the agent marks `on_target` can run only on
+        the target.
         """
         if action not in FENCING_ACTIONS:
             return True

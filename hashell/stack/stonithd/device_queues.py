@@ -50,7 +50,7 @@ class Run:
 
     @property
     def is_monitor(self) -> bool:
-        """Whether this run is a device monitor."""
+        """Whether this fence agent call is a health check (monitor) of the device."""
         return self.action == "monitor"
 
 
@@ -107,7 +107,7 @@ class RunQueue:
         return sum(run.device.id == device_id for run in self._active.values())
 
     def interrupt_monitor(self, ident: int) -> list[Effect]:
-        """Kill a monitor that still blocks other actions after its grace period."""
+        """Kill a fence device's monitor call if it still delays other actions after a grace period."""
         run = self._active.get(ident)
         if run is None or not self._is_contended(run.device):
             return []
@@ -158,7 +158,7 @@ class RunQueue:
         return []
 
     def finished(self, ident: int, result: FenceResult, now: float) -> list[Effect]:
-        """Handle an agent's exit by retrying, requeuing or completing its run."""
+        """Handle a fence agent's exit: retry the call, queue it again, or report its result."""
         run = self._active.get(ident)
         if run is None:
             return []
@@ -179,7 +179,7 @@ class RunQueue:
         return effects + self._advance(run.device.id, now)
 
     def _requeue(self, run: Run, now: float) -> list[Effect]:
-        """Requeue a monitor behind the waiting actions."""
+        """Put a fence device's monitor call back in the queue, behind the other waiting actions."""
         del self._active[run.id]
         run.begun, run.tries = None, 0
         self._waiting.setdefault(run.device.id, []).append(run)

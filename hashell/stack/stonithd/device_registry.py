@@ -92,7 +92,10 @@ class DeviceTable:
         return effects
 
     def remove(self, ident: str, *, api: bool, now: float) -> list[Effect]:
-        """Remove a device's API or CIB registration, and the device itself if none remains."""
+        """Remove a fence device's registration by a client or by the CIB.
+
+        The device stays available for as long as the other source still registers it.
+        """
         device = self.devices.get(ident)
         if device is None:
             return []
@@ -106,7 +109,7 @@ class DeviceTable:
         return [LogLine("notice", f"fence device {ident} removed"), *self.runs.drop_delayed(ident, now)]
 
     def replace_cib(self, specs: Sequence[DeviceSpec], now: float) -> list[Effect]:
-        """Replace the CIB-registered devices with `specs`."""
+        """Replace the fence devices that were registered from the CIB with the given definitions."""
         effects: list[Effect] = []
         for spec in specs:
             effects += self.register(spec, api=False, now=now)
@@ -116,7 +119,7 @@ class DeviceTable:
         return effects
 
     def stay_off(self) -> frozenset[str]:
-        """Return the ids of the devices that power a node off instead of rebooting it."""
+        """Return the ids of the fence devices that power a node off when asked to reboot it."""
         here = (device.id for device in self.devices.values() if agent_action(device.params, "reboot") == "off")
         return self.configured_off.union(here)
 

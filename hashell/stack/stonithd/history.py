@@ -38,13 +38,19 @@ class History:
             del self.dropped[next(iter(self.dropped))]
 
     def newest_first(self, target: str = "") -> list[FenceOp]:
-        """Return the operations for a target ('' for all): pending ones, then completed ones, newest first."""
+        """Return a node's fencing history, newest first, with pending operations before completed ones.
+
+        An empty node name means all nodes.
+        """
         found = [op for op in self.ops.values() if not target or op.target.lower() == target.lower()]
         found.reverse()
         return sorted(found, key=lambda op: (not op.pending, -op.completed))
 
     def in_flight(self, target: str, action: str) -> FenceOp | None:
-        """Return the newest pending operation with this target and action. Older ones may predate a rejoin."""
+        """Return the newest pending fencing operation with the given target node and action, or None.
+
+        Older ones are ignored because the node may have rejoined since they began.
+        """
         for op in reversed(self.ops.values()):
             active = op.state in (State.QUERY, State.EXECUTING)
             if active and op.action == action and op.target.lower() == target.lower():
@@ -72,7 +78,10 @@ class History:
         return done[-1] if done else None
 
     def clean(self, target: str) -> int:
-        """Forget completed operations of a target ('' = all); returns how many."""
+        """Delete a node's completed operations from the fencing history, and return their number.
+
+        An empty node name means all nodes.
+        """
         gone = [
             op.id for op in self.ops.values() if not op.pending and (not target or op.target.lower() == target.lower())
         ]

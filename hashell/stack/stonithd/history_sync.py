@@ -48,7 +48,7 @@ class HistoryBroadcaster:
         self._due = False
 
     def handle_membership(self, before: Sequence[str], members: Sequence[str], joined: Sequence[str]) -> list[Effect]:
-        """Broadcast the history, or schedule a broadcast, after fencers joined the group."""
+        """Share the fencing history with fencers that have just joined, immediately or after a staggered delay."""
         if not any(name != self._local for name in joined) or self._local not in members:
             return []
         if self._local in joined or all(name == self._local for name in before):
@@ -73,7 +73,7 @@ class HistoryBroadcaster:
 
 
 def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
-    """Build a broadcast of these operations, to which peers respond with any others they know."""
+    """Build the message that broadcasts fencing history entries. Peers reply with any entries that it lacks."""
     options = int(CallOption.BROADCAST | CallOption.DISCARD_REPLY)
     message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
     message.set("st_callopt", str(options))
@@ -84,7 +84,10 @@ def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
 
 
 def cleanup_message(target: str) -> etree._Element:
-    """Build a broadcast that clears the target's completed operations ('' for all) from every history."""
+    """Build the broadcast that makes all fencers delete a node's completed operations from their history.
+
+    An empty node name means all nodes.
+    """
     options = int(CallOption.CLEANUP | CallOption.DISCARD_REPLY)
     message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
     message.set("st_callopt", str(options))

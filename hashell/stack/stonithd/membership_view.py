@@ -35,7 +35,7 @@ class MembershipView:
         self._parted.add(node.lower())
 
     def resumed(self, node: str) -> None:
-        """Record that a node rejoined without restarting, by restoring its previous join sequence number."""
+        """Record that a node rejoined after a mere loss of contact, so that the join does not count as a restart."""
         name = node.lower()
         if name in self._left:
             self._arrivals[name] = self._left.pop(name)
@@ -43,7 +43,7 @@ class MembershipView:
                 self._resumed.add(name)
 
     def note(self, op: FenceOp) -> FenceOp:
-        """Store the target's membership and join sequence number in a fencing operation, to detect later restarts."""
+        """Record the target node's membership state in a fencing operation, to detect later whether it restarted."""
         op.arrival, op.lost = self.arrival(op.target), self._here is not None and op.target not in self
         return op
 
@@ -51,20 +51,24 @@ class MembershipView:
         return node.lower() in (self._here or ())
 
     def may_have_restarted(self, op: FenceOp) -> bool:
-        """Return whether the target may have restarted since the request, or this fencer missed the request.
+        """Return whether a fencing operation's target node may have restarted since fencing was requested.
 
-        Fencer rejoins count too, because a very fast restart causes no membership change.
+        This is assumed if the request was not received here. A rejoin of only the node's fencer counts too, because a
+        very fast restart causes no membership change.
         """
         return bool(op.rejoins) or op.arrival != self.arrival(op.target)
 
     def life(self, op: FenceOp) -> tuple[int, int]:
-        """Return a value that changes whenever the target rejoins the cluster or the fencers' group."""
+        """Return a token for detecting restarts of a fencing operation's target node.
+
+        It changes whenever the node rejoins the cluster or the fencers' CPG group.
+        """
         return self.arrival(op.target), op.rejoins
 
     def predates_this_fencer(self, op: FenceOp) -> bool:
-        """Return whether a fencing operation was requested before this fencer first saw the node coordinating it.
+        """Return whether a fencing operation began before this fencer was in contact with its coordinating node.
 
-        That holds if the request was not received here and the two have never been separated since.
+        That holds if the request never arrived here although contact with that node has never been lost.
         """
         return op.arrival is None and op.origin.lower() not in self._parted
 

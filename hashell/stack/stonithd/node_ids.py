@@ -23,14 +23,17 @@ class NodeIds:
         self._from_cib: dict[str, str] = {}
 
     def update_from_membership(self, names: Mapping[int, str]) -> None:
-        """Record node names by id. They take precedence over the CIB, which lags behind when an id is reused."""
+        """Record the node ids and names reported by the membership layer.
+
+        They take precedence over those in the CIB, which lags behind when an id is reused.
+        """
         for nodeid, name in names.items():
             if name:
                 self._from_membership[str(nodeid)] = name
                 self.by_name.setdefault(name.lower(), str(nodeid))
 
     def update_from_cib(self, ids: Mapping[str, str]) -> None:
-        """Record node ids by name."""
+        """Record the node ids and names listed in the CIB."""
         for name, nodeid in ids.items():
             self._from_cib[nodeid] = name
             self.by_name[name.lower()] = nodeid

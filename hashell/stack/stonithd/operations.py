@@ -33,7 +33,7 @@ from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, O
 
 
 class Operations:
-    """Base class of the fencer: its operations, and the membership, device and client state that they use."""
+    """The fencer's base class, which tracks fencing operations from a client's request to the reply."""
 
     def __init__(self, local: str, told: Mapping[str, int | None]) -> None:
         self.local = local
@@ -94,7 +94,10 @@ class Operations:
         ]
 
     def _in_charge_of(self, op: FenceOp) -> str:
-        """Return the node that must finish a fencing operation: the one it was handed to, or else its originator."""
+        """Return the name of the node that coordinates a fencing operation.
+
+        That is the requesting node, unless the request was relayed to a peer.
+        """
         return self._relayed.get(op.id, op.origin)
 
     def _stays_pending(self, op: FenceOp) -> bool:
@@ -108,7 +111,10 @@ class Operations:
         return op.arrival is not None and bool(self._marks.of(op.origin).mark)
 
     def _own(self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str) -> list[Effect]:
-        """Start coordinating an operation; `data` is the part of the command that names the target."""
+        """Start a fencing operation with the local node as its coordinator.
+
+        `data` is the element of the request that names the target.
+        """
         timeout = integer_of(data, "st_timeout") or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
         delay = integer_of(data, "st_delay", integer_of(command, "st_delay"))
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
@@ -146,7 +152,7 @@ class Operations:
         return effects
 
     def _extend_timeout(self, ident: str, seconds: int) -> list[Effect]:
-        """Notify the local clients that wait for an operation of how long it may take from now."""
+        """Send a fencing operation's remaining timeout, in seconds, to the local clients that wait for it."""
         self._timeouts[ident] = seconds
         duplicates = self._extend_duplicates(ident, self._duplicates.get(ident, []))
         return timeout_events(self._calls.get(ident, []), seconds) + duplicates
@@ -161,7 +167,7 @@ class Operations:
         return timeout_events([call for call in calls if integer_of(call.element, "st_timeout") < seconds], seconds)
 
     def _answer_op(self, op: FenceOp) -> list[Effect]:
-        """Answer all clients that wait for the operation."""
+        """Send a fencing operation's result to all clients that wait for it."""
         effects: list[Effect] = []
         outcome = op.outcome or NO_DEVICE
         for call in self._calls.pop(op.id, []):
@@ -178,7 +184,7 @@ class Operations:
         return effects
 
     def _finish(self, op: FenceOp, wall: float) -> list[Effect]:
-        """Close a finished operation: log it, reply to and notify clients, and resolve its duplicates."""
+        """Complete a fencing operation: log it, reply to and notify clients, and resolve duplicate requests."""
         op.completed = wall
         self._relayed.pop(op.id, None)
         self._timeouts.pop(op.id, None)

@@ -61,7 +61,7 @@ class PeerIdentities:
         self._believed.update(node.lower() for node in nodes)
 
     def is_another(self, sender: str, greeting: etree._Element) -> bool:
-        """Record a peer fencer's process identity, and return whether it reveals a restart that went unnoticed."""
+        """Record the process identity that a peer fencer announces, and return whether it restarted unnoticed."""
         name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
         mistaken = name in self._believed and self._known.get(name, process) != process
         self._believed.discard(name)

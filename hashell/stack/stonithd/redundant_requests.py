@@ -60,7 +60,10 @@ class RedundancyTracker:
         return self._ring.note(op)
 
     def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
-        """Record a successful fencing, unless the target may have returned before the result arrived."""
+        """Remember that a node was fenced, so that duplicate requests to fence it can be skipped.
+
+        Nothing is remembered if the node may have rejoined before the result arrived.
+        """
         name = op.target.lower()
         self._fenced.pop(name, None)
         pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
@@ -71,9 +74,10 @@ class RedundancyTracker:
         self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
 
     def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
-        """Record that nodes have rejoined, so that they no longer count as fenced.
+        """Record that nodes have rejoined the cluster, so that they no longer count as fenced.
 
-        Unfinished operations against them also record a restart, unless the node is listed in `resumed`.
+        Their pending fencing operations are marked as having seen a restart, except for nodes that only lost contact
+        (`resumed`).
         """
         names = {node.lower() for node in nodes}
         for name in names:
@@ -88,7 +92,10 @@ class RedundancyTracker:
         return (op for op in self._history.ops.values() if not op.completed)
 
     def quorum(self, quorate: bool) -> None:
-        """Forget earlier fencing on quorum loss, because its targets may rejoin another partition unnoticed."""
+        """Record the quorum state, and on quorum loss forget which nodes were recently fenced.
+
+        Those nodes could rejoin another partition unnoticed.
+        """
         self._quorate = quorate
         if not quorate:
             self._fenced.clear()

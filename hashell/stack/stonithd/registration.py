@@ -18,7 +18,10 @@ _UNKNOWN = 76
 
 @dataclass
 class RegistrationResult:
-    """The result of a registration request. `name` is reported to subscribers; '' means no notification."""
+    """The result of a client's request to add or remove a fence device or fencing level.
+
+    `name` identifies the device or level in the notification to subscribers; if it is empty, none is sent.
+    """
 
     outcome: Outcome
     name: str = ""

@@ -45,7 +45,7 @@ _WATCHDOG_GRACE = 10.0
 
 @dataclass(frozen=True, slots=True)
 class MustLeave(Effect):
-    """Stop this node, because peers would wrongly assume that it self-fences when lost."""
+    """An instruction to stop this node, because peers would wrongly rely on a watchdog to reset it when lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,15 +73,16 @@ class SelfFencing:
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
 
     def set_timing(self, ring: RingTiming, now: float) -> None:
-        """Adopt the current membership timeouts.
+        """Update the failure detection time used to compute how long a lost node takes to self-fence.
 
-        A node that was cut off before a reload still runs with the old ones, so those count until they have expired.
+        A node that was cut off before a configuration reload still uses the old timeouts, so those count until they
+        have expired.
         """
         former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
         self._detections = {**former, ring.detection: inf}
 
     def greeting(self) -> etree._Element:
-        """Build the message that announces this fencer and the watchdog timeouts it knows."""
+        """Build the message that introduces this fencer to its peers and shares the nodes' watchdog timeouts."""
         poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
         poke.set(RESETS_IN, str(self.resets_in))
         for name, resets_in in self._told.items():
@@ -120,10 +121,10 @@ class SelfFencing:
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
-        """Return whether the target's watchdog can be relied on to reset it, and a failure outcome or None.
+        """Return (usable, error): whether a node can be fenced by waiting for its watchdog to reset it.
 
-        The failure is set if watchdog fencing applies to the target but its watchdog is absent or unknown. Remote nodes
-        never qualify, because they announce no watchdog.
+        The error is None unless watchdog fencing applies to the node but its watchdog is absent or unknown. Remote
+        nodes never qualify, because they announce no watchdog.
         """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None

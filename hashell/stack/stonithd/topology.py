@@ -44,7 +44,7 @@ class Topology:
         self.attributes: dict[str, Mapping[str, str]] = {}
 
     def add(self, key: LevelKey, index: int, devices: list[str]) -> bool:
-        """Append devices to level `index` (1 to 9); return False if the level is invalid."""
+        """Append fence devices to a target's fencing level (1 to 9), and return False if the level is invalid."""
         if not 1 <= index <= MAX_LEVEL or not key.value or not devices:
             return False
         level = self._levels.setdefault(key, {}).setdefault(index, [])
@@ -60,7 +60,7 @@ class Topology:
             self._levels.pop(key, None)
 
     def replace_cib(self, wanted: list[tuple[LevelKey, int, list[str]]]) -> None:
-        """Replace all levels, including those added by clients, if the CIB's levels have changed."""
+        """Load the fencing levels from the CIB if they have changed, discarding any levels added by clients."""
         if wanted != self._configured:
             self._configured = wanted
             self._levels.clear()

@@ -29,7 +29,7 @@ _NO_QUORUM = Outcome(ExecStatus.ERROR, 1, "Watchdog fencing needs quorum: the no
 
 
 def begin(drive: OwnedOperation) -> list[Effect]:
-    """Ask the target to reset itself, and wait for its watchdog in case the request does not arrive."""
+    """Start watchdog fencing: ask the target node to reset itself, and wait for its watchdog as a fallback."""
     op, seconds = drive.op, drive.reset_seconds
     drive.resetting = True
     order = command_for(drive, drive.phase, round(seconds), 0, DEVICE)
@@ -57,7 +57,7 @@ def handle_target_reply(drive: OwnedOperation, host: str, outcome: Outcome) -> l
 
 
 def handle_target_return(drive: OwnedOperation, *, resumed: bool) -> list[Effect]:
-    """Handle the return of the target's fencer during the wait for its watchdog."""
+    """Handle a node that rejoins while the cluster is waiting for its watchdog to reset it."""
     if not drive.resetting:
         return []
     if resumed:
@@ -79,7 +79,10 @@ def handle_target_greeting(drive: OwnedOperation, fencer: Process) -> list[Effec
 
 
 def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
-    """Repeat the self-fencing request if the target announced a watchdog. Without one, waiting proves nothing."""
+    """Ask the node being fenced to reset itself again, provided that it has reported a watchdog.
+
+    Without a watchdog, waiting would not prove a reset.
+    """
     if drive.returns > 1:
         return end(drive, _PERHAPS_NOT_RESET)
     return begin(drive) if has_watchdog else _handle_refusal(drive, drive.op.target, NO_DEVICE)
@@ -106,7 +109,7 @@ def _finish_after_restart(drive: OwnedOperation) -> list[Effect]:
 
 
 def _pause(drive: OwnedOperation) -> list[Effect]:
-    """Give the target's fencer a second to announce its identity and find its watchdog."""
+    """Pause watchdog fencing for a second, so that the target node can report its identity and watchdog."""
     return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
 
 

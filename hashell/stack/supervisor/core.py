@@ -239,7 +239,10 @@ class Supervisor:
         return []
 
     def exited(self, name: str, code: int, words: str, now: float) -> list[Effect]:
-        """Handle a daemon's exit with `code` (negative: a signal). `words` is its fatal error message, or ''."""
+        """Handle a daemon's exit by restarting it, stopping the node, or continuing a shutdown.
+
+        A negative exit code stands for a signal. `words` is the daemon's fatal error message, or ''.
+        """
         child = self.children[name]
         child.pid, child.connecting, child.ended = 0, False, True
         if name == CONTROLLER and code == STOPPED_EARLY and not self.abandoned:
@@ -310,7 +313,7 @@ class Supervisor:
         return effects + (controller or self._stop_next())
 
     def extend_stop(self, name: str) -> list[Effect]:
-        """Restart the stop timeout of a daemon that has reported that it is waiting on purpose."""
+        """Postpone killing a stopping daemon that has asked for more time, by restarting its stop timeout."""
         child = self.children[name]
         return [SetTimer(f"kill {name}", child.spec.stop_seconds)] if child.pid and child.terminating else []
 
@@ -356,7 +359,7 @@ class Supervisor:
         return [*effects, warning, *self._stop_next()]
 
     def _controller_for_stop(self) -> list[Effect]:
-        """Spawn a controller to stop the resources that a dead one left running, if needed and possible."""
+        """Restart a crashed controller during node shutdown, if possible, so that it stops the node's resources."""
         controller = self.children.get(CONTROLLER)
         if controller is None or controller.pid or not self.abandoned or not self.stop_respawns:
             return []
@@ -373,9 +376,9 @@ class Supervisor:
         return self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
 
     def _helps_to_stop(self, child: _Child, now: float) -> bool:
-        """Return whether to restart a daemon that died during the stop.
+        """Return whether to restart a daemon that died while the node is shutting down.
 
-        The stopping controller would wait forever for the scheduler, or for the attribute manager that announces the
+        The controller would otherwise wait forever for the scheduler, or for the attribute manager that announces the
         shutdown.
         """
         if not self._may_help(child):

@@ -46,7 +46,7 @@ class HangDetector:
         self._whole = 0.0
 
     def begins(self, now: float) -> None:
-        """Start tracking a new process."""
+        """Reset hang detection for a daemon that has just been started or restarted."""
         self._began, self._answered = now, False
         self._reset()
 
@@ -93,7 +93,10 @@ class HangDetector:
 
 
 def _busy_seconds(before: ProcessActivity, life: ProcessActivity) -> float:
-    """Return the seconds for which a process was busy in the last period; the whole period if unknown."""
+    """Return the seconds for which a daemon was busy since the last liveness check.
+
+    The whole check interval counts if that is unknown or the daemon is waiting for a disk.
+    """
     if before.busy is None or life.busy is None or life.busy < before.busy or life.state == "D":
         return PERIOD
     return life.busy - before.busy

@@ -22,7 +22,10 @@ from hashell.stack.wire.ipc.services import holder_of
 
 
 class HeldNames:
-    """Bound sockets for the daemons' services. Clients cannot connect until the daemon listens."""
+    """The daemons' IPC sockets, which the supervisor keeps bound so that no other process takes their names.
+
+    Clients cannot connect until the daemon listens.
+    """
 
     def __init__(self, settings: NodeSettings, specs: Iterable[DaemonSpec]) -> None:
         self._settings = settings
@@ -51,7 +54,7 @@ class HeldNames:
                 selector.register(held, selectors.EVENT_READ, functools.partial(_hang_up, held))
 
     def hand_over(self, daemon: str, selector: selectors.BaseSelector) -> None:
-        """Stop rejecting a daemon's clients, because it is about to start."""
+        """Stop rejecting connections on a daemon's IPC sockets, because the daemon is about to serve them."""
         for held in self._sockets.get(daemon, {}).values():
             if held in selector.get_map():
                 selector.unregister(held)
@@ -62,7 +65,10 @@ class HeldNames:
             held.close()
 
     def keep_only(self, daemon: str) -> dict[str, int]:
-        """In a forked daemon, close the other daemons' sockets and return its own descriptors by service."""
+        """Close the inherited IPC sockets that a newly forked daemon does not serve.
+
+        Return the file descriptors of the remaining ones, by service name.
+        """
         for other in [name for name in self._sockets if name != daemon]:
             self.release(other)
         return {service: held.fileno() for service, held in self._sockets.get(daemon, {}).items()}

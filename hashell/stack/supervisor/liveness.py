@@ -57,9 +57,9 @@ class LivenessChecks:
         self.silent: dict[str, int] = {}
 
     def ask(self, pids: Mapping[str, int], late: float) -> list[str]:
-        """Evaluate the last period's checks, start new ones, and return the hung daemons.
+        """Evaluate the previous round of liveness checks, start the next, and return the hung daemons' names.
 
-        pids: the PID of each running daemon. late: seconds by which this call is overdue.
+        `pids` has the PID of each running daemon. `late` is the seconds by which this call is overdue.
         """
         self._first = True
         hanging = []
@@ -113,7 +113,7 @@ class LivenessChecks:
             question.close()
 
     def forget(self) -> None:
-        """Close the inherited sockets in a forked child."""
+        """Close the liveness check sockets that a forked child has inherited from the supervisor."""
         for asked in self._asked.values():
             if asked.question is not None:
                 asked.question.close()

@@ -109,7 +109,7 @@ class PacemakerdService(Daemon[None]):
     # -- requests -----------------------------------------------------------------------------------------
 
     def request(self, client: Client, request: Request) -> None:
-        """Answer one client (docs/reference/ipc.md 3.1)."""
+        """Handle a client's IPC request to the pacemakerd service (docs/reference/ipc.md 3.1)."""
         handler = self.HANDLERS.get(request.element.get("crm_task", ""))
         if handler is not None:
             handler(self, client, request)
@@ -123,7 +123,10 @@ class PacemakerdService(Daemon[None]):
             self._told.add(client.id)
 
     def _check_for_sbd(self) -> int:
-        """Return when this node was last healthy. sbd stops trusting the node once that is older than its timeout."""
+        """Return the Unix time at which this node was last healthy, for the reply to sbd's health check.
+
+        sbd stops trusting the node once that time is older than its timeout.
+        """
         if self._quorum is None:
             self._quorum = QuorumLoss(self.settings)
             self.tasks.start(self._quorum.follow())
@@ -190,7 +193,10 @@ class PacemakerdService(Daemon[None]):
     # -- the ring -----------------------------------------------------------------------------------------
 
     async def await_ring(self) -> None:
-        """Each time the membership daemon starts, grant the cluster's Unix group access and report it as ready."""
+        """Notify the supervisor each time the membership daemon becomes ready.
+
+        The cluster's Unix group is first granted access to that daemon's IPC services.
+        """
         lost = asyncio.Event()
         while True:
             lost.clear()
@@ -224,5 +230,5 @@ def _shutdown_reply(message: etree._Element, status: ExitCode) -> etree._Element
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event, control: socket.socket | None = None) -> int:
-    """Serve until stopped and return the exit code."""
+    """Run the pacemakerd service until it is stopped, and return the exit code."""
     return await PacemakerdService(settings, stop, control).run()

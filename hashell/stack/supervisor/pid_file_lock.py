@@ -78,7 +78,10 @@ class NodeLock:
         os.close(former)
 
     def release(self) -> None:
-        """Unlock but keep the file: a starting supervisor may have it open, and must not lock a deleted file."""
+        """Unlock the supervisor's PID file without deleting it.
+
+        Another supervisor that is starting may have it open, and must not lock a deleted file.
+        """
         os.ftruncate(self.fd, 0)
         os.close(self.fd)
         self.fd = -1
@@ -96,7 +99,7 @@ class NodeLock:
         return fd
 
     def _is_file(self, fd: int) -> bool:
-        """Return whether `fd` still refers to the file at the lock's path."""
+        """Return whether an open descriptor still refers to the PID file, which may have been removed or replaced."""
         try:
             return os.path.samestat(os.fstat(fd), os.lstat(self._path))
         except OSError:

@@ -296,7 +296,10 @@ class NodeProcess:
             os.kill(pid, number)
 
     def _send_state(self, *, answered: bool = False) -> None:
-        """Send the node's state to the pacemakerd service. `answered`: a daemon has just passed a liveness check."""
+        """Send the node's state and its daemons' PIDs and liveness to the pacemakerd service.
+
+        `answered` is true if a daemon has just passed a liveness check.
+        """
         if self._control is not None:
             note = {
                 "state": self._state,

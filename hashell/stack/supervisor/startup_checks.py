@@ -103,7 +103,10 @@ def check_users(settings: NodeSettings) -> None:
 
 
 def check_not_running(settings: NodeSettings) -> None:
-    """Raise HashellError if a supervisor holds the node lock. `check_names` detects one whose lock was removed."""
+    """Raise HashellError if a running supervisor has locked this node's PID file.
+
+    A supervisor whose PID file was removed is detected by `check_names` instead.
+    """
     pid = lock_holder(settings)
     if pid:
         raise HashellError(AlreadyRunning(pid=pid))
@@ -120,7 +123,7 @@ def check_configuration(settings: NodeSettings) -> None:
 
 
 def name_taken(settings: NodeSettings, service: str, who: Credentials | None) -> Diagnostic:
-    """Return the diagnostic for an IPC name held by another cluster stack or an untrusted user."""
+    """Build the error for an IPC socket name that another cluster stack or an untrusted user has bound."""
     name = settings.ipc_name(service)
     if who is not None and who.uid not in services.trusted_servers(settings, service):
         return services.diagnose_untrusted_server(name, who)

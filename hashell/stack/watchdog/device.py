@@ -108,7 +108,7 @@ class Watchdog:
         return not self._has_feeder
 
     def _stop(self) -> bool:
-        """Ask the driver to stop, by ioctl and by the magic close character. Return whether it has agreed."""
+        """Ask the driver to disarm the watchdog, by ioctl and magic close, and return whether it accepted."""
         try:
             self._call(_SET_OPTIONS, _DISABLE)
         except OSError as error:

@@ -58,7 +58,10 @@ class WatchdogManager:
         self._refusal = ""  # the last logged reason for having no watchdog
 
     async def follow(self) -> None:
-        """Poll stonith-watchdog-timeout, in a separate task so that a slow CIB manager cannot delay `feed`."""
+        """Poll the cluster option `stonith-watchdog-timeout` for changes.
+
+        This runs as a separate task, so that a slow CIB manager cannot delay feeding the watchdog.
+        """
         own_file(self._settings).unlink(missing_ok=True)
         while not self._over:
             known = await self._follow_option()
@@ -91,7 +94,10 @@ class WatchdogManager:
     # -- the cluster property --------------------------------------------------------------------------------
 
     async def _follow_option(self) -> bool:
-        """Set the desired timeout to half of stonith-watchdog-timeout. Return False if that cannot be read."""
+        """Derive the watchdog device's timeout as half of the cluster option `stonith-watchdog-timeout`.
+
+        Return False if the option cannot be read.
+        """
         device = own_device()
         if device is None and self._watchdog is None:
             return True
@@ -183,7 +189,7 @@ class WatchdogManager:
             log.error("%s", reason)
 
     async def _is_healthy(self) -> bool:
-        """Return whether this node is quorate and its controller is in the controllers' group."""
+        """Return whether this node has quorum and its controller has joined the controllers' CPG group."""
         if self._groups is None or self._votes is None:
             self._groups = CpgClient(self._settings, on_deliver=_ignore, on_confchg=_ignore)
             self._votes = VotequorumClient(self._settings)

@@ -27,7 +27,10 @@ _TITLE, _WATCHER = "sbd: ", "sbd: watcher: "
 
 @dataclass(frozen=True)
 class SbdState:
-    """How sbd protects this node. Exactly one field is set."""
+    """The local sbd's self-fencing status: a diskless reset timeout, use of a shared disk, or a problem.
+
+    Exactly one field is set.
+    """
 
     resets_in: int = 0  #: milliseconds until diskless sbd resets a node that hangs or has lost quorum
     has_disk: bool = False  #: such a node is then not reset while it can read the disk
@@ -35,7 +38,7 @@ class SbdState:
 
 
 def process(pid_file: Path | None = None, name: str = "sbd") -> int:
-    """Return the PID in `pid_file` (sbd's by default) if that process exists and is called `name`, otherwise 0."""
+    """Return the PID from a PID file (sbd's by default) if that process runs under the expected name, else 0."""
     try:
         pid = int((pid_file or PID_FILE).read_text().split()[0])
         return pid if (_PROC / f"{pid}/comm").read_text().startswith(name) else 0

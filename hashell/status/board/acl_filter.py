@@ -21,14 +21,17 @@ def is_partial(cib: etree._Element) -> bool:
 
 
 def has_history(cib: etree._Element) -> bool:
-    """Return whether the CIB records any operation. If ACLs hide them all, running resources look stopped."""
+    """Return whether the CIB contains any resource operation history.
+
+    If ACLs hide all of it, running resources appear stopped.
+    """
     return cib.find("status//lrm_rsc_op") is not None
 
 
 def mark_hidden(view: ResourceView) -> ResourceView:
-    """Mark a resource that looks orphaned as hidden by ACLs instead.
+    """Return a resource's status marked as hidden by ACLs if it would otherwise appear as an orphan.
 
-    Without its configuration, its role and parent are unknown.
+    The user cannot read its configuration, so its role and parent are unknown.
     """
     if not view.orphan:
         return view

@@ -107,9 +107,9 @@ def find_connection_attempt(working_set: WorkingSet, node: Node) -> tuple[str, i
 
 
 def read_full_status(cib: etree._Element, now: float) -> WorkingSet:
-    """Unpack the CIB like `read_status`, adding the effects of lost tickets and the nodes of stopping resources.
+    """Parse the cluster state in a CIB, including details that crm_mon does not always show.
 
-    crm_mon's listings do not always show these.
+    Unlike `read_status`, this applies ticket constraints and keeps the nodes of resources that are stopping.
     """
     working_set = read_status(cib, now, recalled=LEAVING)
     for constraint in working_set.cib.iterfind("configuration/constraints/rsc_ticket") if working_set.accepted else ():
@@ -124,7 +124,7 @@ async def read_board(cluster: Cluster) -> Board:
 
 
 async def read_with_ring(cluster: Cluster) -> Board:
-    """Return the current cluster status with the membership state needed to report problems.
+    """Return the current cluster status, combining the CIB with membership and other live daemon state.
 
     Raises HashellError.
     """
@@ -145,12 +145,12 @@ async def read_node_state(cluster: Cluster, name: str) -> str:
 
 
 def build_board(cib: etree._Element, beside: DaemonState | None = None, now: float | None = None) -> Board:
-    """Build the status board for a CIB at `now` (epoch seconds, by default the current time)."""
+    """Build the cluster status summary from a CIB, as of a given Unix time (by default, now)."""
     return board_of(read_full_status(cib, time.time() if now is None else now), cib, beside or DaemonState())
 
 
 def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) -> Board:
-    """Build the status board from an unpacked CIB."""
+    """Build the cluster status summary from a CIB that the scheduler has already parsed."""
     dc = working_set.dc_node
     rests = find_disabled_resources(working_set)
     users = device_users(cib, working_set.now.epoch())
@@ -335,7 +335,10 @@ def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[s
 
 
 def _find_unusable(ws: WorkingSet) -> dict[str, str]:
-    """Return the probe result of each primitive that should run but that no online node is able to run."""
+    """Map each stopped primitive whose probe failed on every online cluster node to that probe's result.
+
+    Disabled, unmanaged and orphaned resources are skipped.
+    """
     nodes = [node.name for node in ws.nodes if node.online and not node.is_pacemaker_remote()]
     found: dict[str, str] = {}
     for rsc in [leaf for top in ws.resources for leaf in top.leaves()] if ws.failed else []:

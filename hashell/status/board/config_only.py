@@ -16,7 +16,7 @@ _CONFIGURED = ("standby", "maintenance")
 
 
 def mark_config_only(board: Board, cib: etree._Element) -> Board:
-    """Return the board marked as configuration-only if the CIB file has no node state."""
+    """Return the cluster status marked as configuration-only if its CIB file has no runtime node state."""
     if board.partial or cib.find("status/node_state") is not None:
         return board
     nodes = (node if node.state in _CONFIGURED else replace(node, state="drawn", lost=False) for node in board.nodes)

@@ -39,7 +39,7 @@ class DaemonState:
 def daemon_state_from_ring(
     fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None
 ) -> DaemonState:
-    """Build the daemon state from an existing view of the membership."""
+    """Combine already fetched fencing history, membership and fencing lease data into a DaemonState."""
     return (
         DaemonState(fencing, lease=lease)
         if ring is None
@@ -48,7 +48,10 @@ def daemon_state_from_ring(
 
 
 async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
-    """Return the state of all daemons that answer in time, and the CIB read afterwards. Raises HashellError."""
+    """Query the cluster daemons for status that is not in the CIB, then read the CIB, and return both.
+
+    Daemons that do not answer in time are skipped. Raises HashellError.
+    """
     beside = await _query_concurrently(cluster) if cluster.live else DaemonState()
     cib = await cluster.cib()
     if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:

@@ -38,7 +38,10 @@ def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
 
 
 def describe_frequency(failures: Sequence[FailureView]) -> str:
-    """Return a frequency such as ` 7 times in 10 min`, or "" for a single failure."""
+    """Return a message suffix that states how often a resource failed, or "" for a single failure.
+
+    An example is ` 7 times in 10 min`.
+    """
     count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
     if lately > 1:
         return (

@@ -52,7 +52,10 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
 
 
 def infer_exit_reason(entry: etree._Element) -> str:
-    """Return a likely reason for a probe that exited with 1, a common mistake in new agents; otherwise ""."""
+    """Return an explanation for a probe that failed with exit code 1, or "" for any other history entry.
+
+    New agents often return 1 instead of 7 for a stopped resource.
+    """
     is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)
     if is_probe and returned and integer_of(entry, "rc-code") == OcfCode.UNKNOWN_ERROR:

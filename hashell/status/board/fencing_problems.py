@@ -171,7 +171,7 @@ def nodes_with_failed_devices(board: Board) -> set[str]:
 
 
 def devices_reported_with_nodes(board: Board) -> set[str]:
-    """Return the failed fence devices that a warning about their target nodes already mentions."""
+    """Return the ids of failed fence devices that node warnings already cover, to avoid duplicate reports."""
     return {device for device, _ in _find_failed_devices(board).values()}
 
 

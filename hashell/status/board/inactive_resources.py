@@ -14,10 +14,10 @@ from hashell.status.board.views import Board, ResourceView
 
 
 def find_inactive_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
-    """Return the keys of resources and their parts that should run but are not active on any node.
+    """Return the ids of resources, including members and instances, that should run but are active nowhere.
 
-    A clone or bundle counts only if none of its instances is active. `rests` holds the keys of deliberately stopped
-    resources.
+    A clone or bundle counts only if none of its instances is active. Deliberately stopped resources (`rests`) are
+    excluded.
     """
     if ws.stop_all:
         return set()
@@ -62,7 +62,10 @@ def lacks_promoted_instance(rsc: Resource) -> bool:
 
 
 def with_failed_instances(board: Board, ws: WorkingSet) -> Board:
-    """Return the cluster status with each clone's number of instances stopped by `migration-threshold`."""
+    """Return the cluster status with a count, per clone, of the instances that failed too often to restart.
+
+    The limit is the resource's `migration-threshold`.
+    """
     missing = (
         {top.id: _count_failed_instances(ws, top) for top in ws.resources if top.variant == Variant.CLONE}
         if ws.failed
@@ -83,7 +86,10 @@ def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
 
 
 def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
-    """Count a clone's primitives that stay stopped because they reached `migration-threshold` on free nodes."""
+    """Count a clone's primitive instances that stay stopped because they failed too often.
+
+    They have reached `migration-threshold` on online nodes that run no instance of the clone.
+    """
     if is_disabled(rsc):
         return 0
     spares = [child for child in rsc.children if not any(map(_is_active, child.leaves()))]

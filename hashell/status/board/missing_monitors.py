@@ -17,7 +17,7 @@ _SUGGESTED_INTERVAL = 10
 
 
 def with_unmonitored(board: Board, ws: WorkingSet) -> Board:
-    """Return the board with each running resource that lacks a monitor marked as unmonitored."""
+    """Return the cluster status with a mark on each running resource that has no recurring monitor."""
     found = {part.id: _suggest_monitor_interval(ws, part) for top in ws.resources for part in top.walk()}
     views = (replace(v, unmonitored=found.get(v.key, 0)) if v.serves else v for v in board.resources)
     return replace(board, resources=tuple(views)) if any(found.values()) else board

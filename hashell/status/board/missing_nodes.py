@@ -46,7 +46,7 @@ def _explain_quorum(membership: Membership, problem: Problem) -> Problem:
 
 
 def find_refused_replicas(ws: WorkingSet, failures: Sequence[FailureView]) -> Iterator[Problem]:
-    """Yield a problem for each clone instance that is stopped because its probe found the node unable to run it."""
+    """Yield a status problem for each clone instance that cannot start because its probe on a node failed."""
     refusals = {(base_name(each.resource), each.node): each for each in failures if each.refused}
     if not refusals:
         return

@@ -24,7 +24,7 @@ _ATTRIBUTION_SECONDS = 3
 
 
 def notices_of(board: Board) -> list[Problem]:
-    """Return the board's notices, listing stopped resources before less urgent conditions."""
+    """Return informational notices about the cluster status, those about stopped resources first."""
     if board.partial:
         return []
     found = [
@@ -45,7 +45,10 @@ def notices_of(board: Board) -> list[Problem]:
 
 
 def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Problem]:
-    """Return the notices, adding the author of the last configuration change to those that began with it."""
+    """Return the status notices, naming the user whose configuration change probably caused each one.
+
+    Only notices that began just after the last change get an author.
+    """
     changed = board.changed_at
     return [
         replace(one, by=board.changed_by)
@@ -139,14 +142,20 @@ def _maintenance(board: Board) -> Iterator[Problem]:
 
 
 def _move_notices(board: Board) -> Iterator[Problem]:
-    """Yield a notice for each move in progress. The client that requested it may still remove the constraint."""
+    """Yield a status notice for each user-requested resource move that is still in progress.
+
+    The requesting client may still remove the move's location constraint.
+    """
     for held in filter(board.is_moving, board.held):
         what = f"{held.resource} is moving to {held.node} ({held.id})"
         yield Problem(what, f"resource clear {held.resource}", "; {} cancels the move", "constraint", held.id)
 
 
 def _unmonitored_notices(board: Board) -> Iterator[Problem]:
-    """Yield notices for unmonitored resources, separately for the promoted role, which needs its own monitor."""
+    """Yield status notices for running resources that have no recurring monitor.
+
+    Promoted instances get a separate notice, because that role needs its own monitor.
+    """
     views = [each for each in board.resources if each.kind == "primitive" and each.unmonitored and not each.maintenance]
     lacking = {view.id: view.unmonitored for view in views if view.role != "Promoted"}
     promoted = {view.id: view.unmonitored for view in views if view.id not in lacking}
@@ -180,7 +189,7 @@ def _standby(board: Board) -> Iterator[Problem]:
 
 
 def describe_pending_node(node: str, puts_down: Sequence[str]) -> str:
-    """Explain why a node is pending."""
+    """Return a message that explains why a node has not finished joining the cluster."""
     if not puts_down:
         return f"{node} is still joining the cluster"
     return (
@@ -214,7 +223,7 @@ def _fencing_notices(board: Board) -> Iterator[Problem]:
 
 
 def _configuration_notices(board: Board) -> Iterator[Problem]:
-    """Yield notices for the board's configuration warnings."""
+    """Yield a status notice for each warning about the cluster configuration."""
     names = list(dict.fromkeys(name for name, _, _ in board.warnings))
     if len(board.warnings) > _WARNINGS:
         what = f"the configuration of {abbreviate_names(names)} may cause failures"

@@ -55,7 +55,7 @@ def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten
 
 
 def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> dict[str, set[str]]:
-    """Return the keys of the resources that the cluster can be expected to start, promote or probe, by action."""
+    """Return the ids of the resources that the cluster is about to start, promote or probe, keyed by action."""
     plan: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     waits = any(view.idle or view.unled for view in board.resources) and len(board.resources) <= _MAX_RESOURCES
     if not waits or not board.dc:
@@ -87,7 +87,10 @@ def _find_busy(cib: etree._Element, now: float) -> set[str]:
 
 
 def group_pending_starts(board: Board) -> dict[str, list[str]]:
-    """Return the outermost resources with a pending or imminent action, grouped under "starting" and "being probed"."""
+    """Return the ids of the resources to display as "starting" or "being probed", keyed by that label.
+
+    A resource is omitted if its parent is listed.
+    """
     found: dict[str, list[str]] = {}
     for view in board.highest(lambda each: bool(each.coming) or each.role == "Starting"):
         found.setdefault("being probed" if view.coming == "probe" else "starting", []).append(view.id)
@@ -115,7 +118,10 @@ def _is_within(whole: ResourceView, part: ResourceView) -> bool:
 
 
 def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[str, set[str]]:
-    """Return the resources due to be started, promoted or probed, by action, including parents and dependents."""
+    """Simulate the scheduler to predict which resources will be started, promoted or probed.
+
+    Return their ids by action, including their parents and the dependent resources that will start after them.
+    """
     question = copy.deepcopy(cib)
     SchedulerInputPreparer().prepare(question, ())
     upgrade(question)
@@ -136,7 +142,10 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
 
 
 def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:
-    """Run the scheduler and return its working set and the resources (with parents) it starts, promotes or probes."""
+    """Run the scheduler on a CIB to find the resources that it would start, promote or probe.
+
+    Return its working set, and the ids of those resources and their parents by action.
+    """
     planned: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     ws = schedule(question, now=from_epoch(int(now), time.localtime(now).tm_gmtoff)).working_set
     for action in ws.actions:
@@ -147,7 +156,7 @@ def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, di
 
 
 def _is_kept_down(rsc: Resource) -> bool:
-    """Return whether the user has stopped or demoted all parts of the resource."""
+    """Return whether `target-role` stops or demotes every primitive in a resource."""
     return all(map(is_disabled, rsc.leaves()))
 
 

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
     """Yield the resources that cannot fail over because location bans leave at most one available node.
 
-    Deliberately stopped resources, listed in `rests`, are skipped. So are opt-in clusters, where positive scores
-    decide.
+    Deliberately stopped resources (`rests`) are skipped. Nothing is reported with symmetric-cluster=false, where
+    positive scores decide placement.
     """
     if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
         return

@@ -1,4 +1,4 @@
-"""The problem and notice record, with the wording that all front ends share."""
+"""The data class for a problem or notice in the cluster status, and its formatting for display."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from hashell.status.times import format_clock
 
 @dataclass(frozen=True)
 class Problem:
-    """A problem or notice with its remedy. `kind` and `subject` identify the affected object.
+    """A problem or notice in the cluster status, with a suggested remedy.
 
-    `remedy` is the shell command to run next, and `advice` the text around it, such as `: {} ends it`. Times are epoch
-    seconds, or 0 if unknown.
+    `kind` and `subject` identify the affected object. `remedy` is the shell command to run next, and `advice` is a
+    message template with a {} placeholder for it. Times are epoch seconds, or 0 if unknown.
     """
 
     what: str
@@ -43,7 +43,7 @@ class Problem:
 
     @property
     def text(self) -> str:
-        """The full message, with the remedy as a shell command."""
+        """The problem's full message, including the shell command suggested to fix it."""
         return self.render_message(lambda command: f"`{command}`")
 
     def render_message(self, called: Callable[[str], str]) -> str:
@@ -51,7 +51,7 @@ class Problem:
         return self.what + translate_commands(self.advice.replace("{}", f"`{self.remedy}`"), called)
 
     def time(self, now: float) -> str:
-        """Format the known times and author, such as `since 12:30:00, last at 12:40:00, by anna`."""
+        """Format when the problem began, when it last occurred and which user caused it, omitting unknown parts."""
         times = [
             f"{word} {format_clock(when, now)}"
             for word, when in (("since", self.since), ("last at", self.last))

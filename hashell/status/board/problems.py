@@ -239,7 +239,7 @@ def _offline_problem(board: Board, node: NodeView) -> Problem:
 def _missing_voters(board: Board) -> Iterator[Problem]:
     """Yield a problem for each quorum-only node (voter) that is offline.
 
-    It includes a warning if restoring that vote would get unreachable nodes fenced.
+    The message warns if starting the voter would cause nodes that have not joined to be fenced.
     """
     what, advice = "its vote will be missing if another node is lost", _BACK
     if board.unseen:

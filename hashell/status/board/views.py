@@ -38,8 +38,10 @@ _DEAD = describe_exit_code(OcfCode.NOT_RUNNING)
 
 @dataclass(frozen=True)
 class NodeView:
-    """The status of a node. `state` is online, standby, maintenance, pending, offline, UNCLEAN or drawn (only
-    configured).
+    """The status of one node, for display.
+
+    `state` is online, standby, maintenance, pending, offline, UNCLEAN, or "drawn" for a node that exists only in the
+    configuration.
     """
 
     name: str
@@ -136,7 +138,7 @@ class ResourceView:
         return bool(self.nodes) and not self.lost and not self.failed and self.role not in _NOT_UP
 
     def flags(self) -> list[str]:
-        """Return the labels shown after the state, most urgent first."""
+        """Return the resource's status labels, such as FAILED, blocked or unmanaged, most urgent first."""
         disabled = self.target_role.lower() == "stopped"
         marks = {
             "FAILED": self.failed,
@@ -218,11 +220,11 @@ class ConfinedView:
     nodes: tuple[str, ...]  # the nodes that it is banned from
 
     def text(self) -> str:
-        """Describe the bans, such as `web-not-2 web-not-3 keep it off node2 node3`."""
+        """Describe which location constraints ban the resource from which nodes."""
         return f"{' '.join(self.rules)} keep{'s' * (len(self.rules) == 1)} it off {' '.join(self.nodes)}"
 
     def remedy(self) -> str:
-        """Return the command that removes the first ban."""
+        """Return the command that removes the first of the location constraints that restrict this resource."""
         rule = self.rules[0]
         return f"resource clear {self.resource}" if rule.startswith("cli-") else f"configure delete {rule}"
 
@@ -285,7 +287,10 @@ class Board:
             return 0.0
 
     def served(self) -> tuple[int, int]:
-        """Return the number of running, monitored resources and the total. A fully stopped clone counts as one."""
+        """Count the cluster's resources, and return (number running and monitored, total number).
+
+        A fully stopped clone counts as one.
+        """
         ends = self._leaves()
         given_up = sum(r.given_up for r in self.resources)
         return sum(r.serves and not r.unwatched for r in ends), len(ends) + given_up
@@ -349,7 +354,7 @@ class Board:
         return {view.id.partition(":")[0] for view in (whole, *inside)}
 
     def is_moving(self, held: MoveConstraintView) -> bool:
-        """Return whether the cluster is still carrying out the move that the constraint requests."""
+        """Return whether a resource is still moving in response to the given `resource move` constraint."""
         if held.banned:
             return False
         return self.is_busy(held.resource) or any(view.coming == "start" for view in self._inside(held.resource))

@@ -85,7 +85,7 @@ def fence_event(event: FencingEvent, completed: str) -> etree._Element:
 
 
 def add_fencing(facts: Facts, root: etree._Element) -> None:
-    """Add the `fence_history` section, unless the history is empty."""
+    """Add the `fence_history` section to the XML status report, unless the fencing history is empty."""
     if not facts.beside.fencing:
         return
     section = etree.SubElement(root, "fence_history")

@@ -45,8 +45,8 @@ def status_report(facts: Facts, form: str) -> str:
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
     """Render the crm_mon-style status report, extended with hashell's problems and notices.
 
-    The callback `directed` rewrites suggested commands for the front end. HTML omits the additions, as does XML,
-    because Pacemaker's schema has no place for them.
+    Only text and JSON output include them; Pacemaker's XML schema has no place for them. The `directed` callback adapts
+    suggested commands to the front end.
     """
     if form in ("xml", "html"):
         return status_report(facts, form).rstrip("\n")

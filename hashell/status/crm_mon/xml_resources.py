@@ -23,7 +23,10 @@ def bool_text(flag: bool) -> str:
 
 
 def add_resources(facts: Facts, root: etree._Element) -> None:
-    """Add the `resources` section. With `by_node`, it lists only resources that are not fully active."""
+    """Add the `resources` section to the XML status report.
+
+    If the report groups resources by node, this section lists only those that are not fully active.
+    """
     resources = etree.Element("resources")
     for rsc in facts.ws.resources:
         if is_wanted(rsc, facts.display, brief=False):

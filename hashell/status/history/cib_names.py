@@ -14,7 +14,7 @@ from hashell.model.query.fencing import find_fence_primitives
 
 @dataclass(frozen=True)
 class Names:
-    """CIB data that logs lack, such as the names for node ids and which resources are fence devices."""
+    """A lookup table from the CIB for interpreting logs, with data such as node names and fence device ids."""
 
     nodes: Mapping[str, str] = field(default_factory=dict)
     devices: frozenset[str] = frozenset()
@@ -53,5 +53,8 @@ class Names:
         return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
 
     def are_voters(self, ids: str) -> bool:
-        """Return whether all node ids belong to voters, that is, are absent from a non-empty CIB node list."""
+        """Return whether all the given node ids belong to quorum-only nodes (voters).
+
+        Voters are recognized by their absence from the CIB, so the result is False if it lists no nodes.
+        """
         return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())

@@ -122,12 +122,18 @@ class Loss:
         return total
 
     def quorum_gone(self) -> Step | None:
-        """Return the failover step in which quorum was lost, or None if it was kept or a resource came up later."""
+        """Return the failover timeline step at which the cluster lost quorum.
+
+        Return None if quorum was never lost, or if a resource was started or promoted afterwards.
+        """
         last = next((step for step in reversed(self.steps) if step.event in (*_UP, Stage.NO_QUORUM)), None)
         return last if last is not None and last.event is Stage.NO_QUORUM else None
 
     def proofs(self) -> list[str]:
-        """Return the mechanisms ("lease", "fencing") that confirmed all lost nodes as inactive."""
+        """Return how the cluster confirmed that the lost nodes were inactive: by "lease" expiry or "fencing".
+
+        A method is listed only if it covered all the lost nodes.
+        """
         silent = {
             name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(NAME_SEPARATOR)
         }
@@ -274,10 +280,10 @@ def _find_unrelated_activity(moments: list[tuple[float, LogLine]], rings: Sequen
 def _find_recovery_end(
     moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()
 ) -> float:
-    """Return when recovery ended: the cluster was idle and not merely waiting for quorum or fencing.
+    """Return the time at which the cluster finished recovering from a node loss, or infinity.
 
-    If the DC's log is missing, it ends when a node rejoins. A lost voter needs no recovery. `before` lists earlier
-    losses of the same outage.
+    That is when it became idle without waiting for quorum or fencing or, if the DC's log is missing, when a node
+    rejoined. A lost voter needs no recovery. `before` lists earlier losses of the same outage.
     """
     if names.are_voters(ring.ids) and not before:
         soon = (line for when, line in moments if ring.when <= when < ring.when + _NOTIFY_SECONDS)
@@ -299,14 +305,17 @@ def _find_recovery_end(
 
 
 def _precedes_recovery(moments: list[tuple[float, LogLine]], ring: _Ring, joined: float) -> bool:
-    """Return whether a node joined before the DC had reacted to the loss, as after a fast reboot."""
+    """Return whether a lost node rejoined before the DC had started recovery, as happens after a fast reboot."""
     return joined < ring.when + _NOTIFY_SECONDS or any(
         _is_decision(line) for when, line in moments if joined <= when < ring.when + _SETTLED
     )
 
 
 def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
-    """Return when the last lost node was fenced, ignoring nodes that rejoined first; 0 if none was fenced."""
+    """Return the time at which fencing of the lost nodes finished, or 0 if none was fenced.
+
+    Nodes that rejoined before being fenced are ignored.
+    """
     sure, lost = 0.0, {*names.of_ids(ring.ids)}
     for when, line in moments:
         if when < ring.when:
@@ -423,7 +432,7 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
 
 
 def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None:
-    """Return the failure that led to the fencing of a lost node while it was still a member."""
+    """Return the failed resource operation for which a node was fenced out of the cluster, or None."""
     lost = names.of_ids(ring.ids)
     recent = [line for line in lines if abs(ring.when - line.when) < _LONGEST]
     is_fenced = any(_read_fenced(line) in lost for line in recent if line.when > ring.when - _FORMING)
@@ -441,7 +450,7 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
 
 
 def _drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
-    """Return the steps without starts and stops that merely coincided with the failover.
+    """Return a failover timeline without the resource starts and stops that merely coincided with it.
 
     These are starts that were already in progress, starts of clone instances that do not replace a lost one, and stops
     of resources that were not also started.
@@ -519,7 +528,7 @@ def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], n
 
 
 def _align_member_logs(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:
-    """Return the surviving members' log lines around the losses, with timestamps corrected for clock skew."""
+    """Return the surviving nodes' log lines from the time of an outage, corrected for clock skew."""
     ahead: dict[str, float] = {}
     for ring in rings:
         for node, when in ring.formed.items():
@@ -530,7 +539,10 @@ def _align_member_logs(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[f
 
 
 def _find_token_loss(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, float]:
-    """Return when the lost nodes were last seen and when the token timed out (0 if that was not logged)."""
+    """Return the times at which the lost nodes were last seen and at which the Totem token timed out.
+
+    The second time is 0 if no timeout was logged.
+    """
     begin, missed = ring.when, 0.0
     for when, line in moments:
         if when > ring.when:

@@ -69,7 +69,7 @@ def _moment(loss: Loss) -> str:
 
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
-    """Summarize the downtime, the lost nodes, and how their loss was confirmed."""
+    """Return a one-line failover summary: the downtime, the lost nodes, and how their loss was confirmed."""
     proofs = " and ".join(loss.proofs())
     lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     sure = f" (confirmed by {proofs})" if proofs else ""
@@ -110,7 +110,10 @@ def _join_names(names: Sequence[str]) -> str:
 
 
 def _since(before: tuple[Step, ...], step: Step) -> float:
-    """Return the time of the latest earlier failover step that was on the same node or cluster-wide, or 0."""
+    """Return when a failover step began, in seconds from the start of the outage.
+
+    This is the time of the previous step on the same node or in the whole cluster, or 0 if there is none.
+    """
     return next((each.after for each in reversed(before) if each.who in (step.who, RING)), 0.0)
 
 

@@ -51,7 +51,7 @@ class FetchRequest:
     commands: dict[str, list[str]] = field(default_factory=dict)
 
     def of(self, settings: NodeSettings) -> dict[str, Any]:
-        """Return the collector script's argument for one node."""
+        """Return the options that tell the history collector script which files to gather from one node."""
         return {
             "start": self.start,
             "end": self.end,
@@ -92,7 +92,10 @@ class HistoryFetcher:
     """Runs the collector script on nodes in parallel, killing the remaining processes if interrupted."""
 
     def __init__(self, wanted: FetchRequest, folder: Path, progress: Progress, ssh: Sequence[str] = ()) -> None:
-        """Prepare to fetch into one subdirectory of `folder` per node. `ssh` holds additional ssh options."""
+        """Prepare to fetch each node's history files into its own subdirectory of `folder`.
+
+        `ssh` holds additional ssh options.
+        """
         self._wanted, self._folder, self._progress = wanted, folder, progress
         self._ssh = (
             "ssh",
@@ -109,7 +112,7 @@ class HistoryFetcher:
         self._lock = threading.Lock()
 
     def run(self, hosts: list[Host]) -> list[FetchResult]:
-        """Fetch from all hosts and return the results in the same order."""
+        """Fetch history files from all hosts in parallel, and return one result per host, in the order given."""
         pool = ThreadPoolExecutor(max_workers=32)
         try:
             return list(pool.map(self._ask, hosts))

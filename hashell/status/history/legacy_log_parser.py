@@ -1,6 +1,6 @@
-"""Recognition of events in logs that have no event ids: those of Corosync, Pacemaker and hashell 1.0. Pure.
+"""Pattern-based recognition of events in the logs of Corosync, Pacemaker and hashell 1.0. Does no I/O.
 
-No other module parses log messages. A new event needs no pattern here.
+These logs have no event ids. No other module parses log messages, and newly added events need no pattern here.
 """
 
 from __future__ import annotations

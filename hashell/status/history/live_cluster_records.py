@@ -68,7 +68,7 @@ class LiveRecords(Records):
     _folder: Path | None = None
 
     def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
-        """Fetch the nodes' logs and scheduler inputs again if the local copies are stale or start too late.
+        """Fetch the nodes' logs and scheduler inputs if the local copies are stale or do not cover the period.
 
         Return each node's fetch result only the first time, so that its errors are shown once.
         """

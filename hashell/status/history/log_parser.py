@@ -105,7 +105,10 @@ class Clock:
         self._known: dict[tuple[str, float], float] = {}
 
     def epoch(self, text: str, latest: float) -> float:
-        """Parse `2026-12-17 11:50:45` or `Dec 17 11:50:45`, inferring the year from `latest`. Raises ValueError."""
+        """Convert an ISO or syslog timestamp from a log to epoch seconds. Raises ValueError.
+
+        Syslog omits the year, so it is inferred from the time of the log's last write (`latest`).
+        """
         key = (text, latest)
         if key not in self._known:
             if len(self._known) > 1000:
@@ -219,9 +222,9 @@ def merge_logs(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
 
 
 def _consume_match(times: deque[float] | None, when: float) -> bool:
-    """Return whether another log has the same message at nearly the same time, and consume that match.
+    """Return whether a log message also appears in another log at nearly the same time.
 
-    `times` holds the message's unmatched timestamps in the other log.
+    `times` holds the message's timestamps in the other log. The matching one is removed, so that it is used only once.
     """
     while times and times[0] < when - _SAME:
         times.popleft()
@@ -232,7 +235,7 @@ def _consume_match(times: deque[float] | None, when: float) -> bool:
 
 
 def _duplicate_key(text: str) -> tuple[str, str]:
-    """Return a key for finding duplicates: the process id and the message without log-specific additions."""
+    """Return (process id, normalized message text), which identifies the same message in different logs."""
     found = _PROCESS.match(text)
     process, rest = (found[2], found[3]) if found else ("", text)
     rest = _SEVERITY.sub("", _FUNCTION.sub("", rest, count=1), count=1) if found else rest

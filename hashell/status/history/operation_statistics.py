@@ -48,7 +48,7 @@ class AgentTimes:
 
     @property
     def share(self) -> float:
-        """The duration of the slowest run as a fraction of its timeout."""
+        """The longest recorded duration of this agent operation, as a fraction of its timeout."""
         return self.slowest.took / self.slowest.timeout if self.slowest and self.slowest.timeout else 0.0
 
 

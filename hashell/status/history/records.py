@@ -45,7 +45,7 @@ class PeInput:
 
 @dataclass
 class Records:
-    """The scheduler inputs and logs of one source between `start` and `end` (epoch seconds)."""
+    """The saved scheduler inputs and logs of a cluster or report, from `start` to `end` (epoch seconds)."""
 
     source: str
     places: list[tuple[str, list[Path], list[Path]]]  # node, input directories, log files
@@ -59,11 +59,11 @@ class Records:
     _dates: dict[Path, float] = field(default_factory=dict, repr=False)
 
     def without_logs(self) -> Records:
-        """Return a copy that contains only the scheduler inputs."""
+        """Return a copy of these history records that has the scheduler inputs but no log files."""
         return replace(self, places=[(node, folders, []) for node, folders, _ in self.places], _read={})
 
     def more(self) -> str:
-        """Return a hint for the user when a search of these records finds nothing."""
+        """Return a hint on widening a cluster history search that found nothing."""
         if self.start or self.end != float("inf"):
             return "`history limit` widens the period"
         return "`history info` shows which nodes are included"
@@ -192,7 +192,7 @@ class Records:
         return [line for line in lines if self.detail or line.is_notable or line.is_agent_output]
 
     def shown(self, lines: list[LogLine]) -> list[LogLine]:
-        """Filter log lines by the current detail level."""
+        """Return the log lines to display, omitting verbose ones unless the user has asked for full detail."""
         return [line for line in lines if self.detail or not is_verbose(line.text)]
 
     def nodes(self) -> list[str]:
@@ -244,7 +244,7 @@ def logs_of(settings: NodeSettings) -> list[Path]:
 
 
 def records_in_place(nodes: Iterable[NodeSettings]) -> Records:
-    """Return the records of nodes whose files are on this host."""
+    """Return access to the logs and saved scheduler inputs of nodes on this host, without copying any files."""
     return Records("live", [(node.name, [node.pengine_dir], logs_of(node)) for node in nodes])
 
 
@@ -259,7 +259,7 @@ def logs_in(folder: Path) -> list[Path]:
 
 
 def stored_records(path: Path) -> Records:
-    """Open the records in a directory or report archive. Raises HashellError."""
+    """Open the logs and saved scheduler inputs in a directory or report archive. Raises HashellError."""
     folder = path
     if path.is_file():
         stat = path.stat()

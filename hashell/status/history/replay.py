@@ -20,7 +20,10 @@ AROUND = 120.0
 
 
 class Replay:
-    """The scheduler inputs and logs of one source. `refresh` picks up new files."""
+    """A cluster's saved scheduler inputs and logs, from which its past states can be displayed.
+
+    Call `refresh` to pick up new files.
+    """
 
     def __init__(self, records: Records) -> None:
         self.records = records

@@ -30,7 +30,10 @@ def shown_attributes(node: Node) -> dict[str, str]:
 
 
 def expected_value(ws: WorkingSet, node: Node, name: str) -> int | None:
-    """Return the value that a ping resource on the node gives attribute `name` at full connectivity, or None."""
+    """Return the value that a node's ping attribute has when all ping targets are reachable.
+
+    Return None if no ping resource on the node sets the named attribute.
+    """
     return next((found for rsc in node.running_rsc if (found := _expected(rsc, name)) is not None), None)
 
 

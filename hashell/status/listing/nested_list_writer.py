@@ -33,7 +33,10 @@ class Outline:
         self._depth += 1
 
     def begin_some(self, heading: str, blank: bool = False, html: str | None = None) -> int:
-        """Open a list that is dropped if it stays empty, and return the marker to pass to `end_some`."""
+        """Start a nested list that is omitted from the output if it stays empty.
+
+        Return its position, which must be passed to the method that closes it.
+        """
         start = len(self.lines)
         if blank:
             self.blank()
@@ -42,7 +45,7 @@ class Outline:
         return start
 
     def end_some(self, start: int) -> bool:
-        """Close a list opened by `begin_some` and return whether it has items."""
+        """Close an optional nested list, removing it from the output if it is empty. Return whether it was kept."""
         self.end()
         if len(self.lines) > self._bodies.pop():
             return True

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 
 def write_resources(ws: WorkingSet, out: Outline, display: Display) -> None:
-    """Write the resources selected by `display` into the open list.
+    """Write the resource list of a status report, filtered by the display options.
 
-    Collective resources whose active members are all unmanaged on lost nodes are omitted. With `by_node`, only
-    resources that are not fully active are listed.
+    Groups, clones and bundles whose active members are all unmanaged on lost nodes are omitted. If the report is
+    grouped by node, only resources that are not fully active are listed.
     """
     start = out.count()
     inside = replace(display, by_node=False)

@@ -25,7 +25,7 @@ def is_settled(board: Board) -> bool:
 
 
 class ObservedEvents:
-    """Derives a chronological list of events from successive snapshots."""
+    """Derives a chronological list of cluster events by comparing successive status snapshots."""
 
     def __init__(self) -> None:
         self._events: list[Event] = []
@@ -36,9 +36,9 @@ class ObservedEvents:
         return iter(self._events)
 
     def take(self, shot: Snapshot, *, anew: bool = False) -> None:
-        """Record the events since the previous snapshot.
+        """Compare a cluster status snapshot with the previous one, and record the differences as events.
 
-        Set `anew` after a gap in observation; the comparison then waits until the node knows the cluster's state.
+        Set `anew` after a reconnection, to skip snapshots until the connected node knows the cluster's state.
         """
         if shot.cib is None:
             return
@@ -64,9 +64,9 @@ class ObservedEvents:
 
 
 def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
-    """Return the event, with its time adjusted if a fencing result would sort before its request.
+    """Return a fencing event with its time corrected so that the result does not sort before the request.
 
-    This can happen because fencing results have whole-second timestamps.
+    This is needed because fencing results have whole-second timestamps. Other events are returned unchanged.
     """
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return (

@@ -1,4 +1,4 @@
-"""Events derived from status board differences or the CIB's operation history, and the start times of problems."""
+"""Derives cluster events from status snapshots and operation history, and finds when each problem began."""
 
 from __future__ import annotations
 
@@ -235,11 +235,11 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
 def add_start_times(
     problems: Iterable[Problem], events: Sequence[Event], before: Iterable[Problem] = (), now: int = 0
 ) -> list[Problem]:
-    """Return the problems or notices with their start times filled in.
+    """Return the cluster's problems or notices, each annotated with the time at which it began.
 
-    Those already in `before`, from the previous snapshot, keep their time. Others without a time use the last event
-    that caused their state or, for problems, the last bad event about their subject. Remaining notices use `now` (epoch
-    seconds), which should be 0 unless the previous snapshot was recent.
+    Those known from the previous status snapshot (`before`) keep their time. A missing time is taken from the event
+    that caused the condition or, for a problem, from the last adverse event on the same object. Notices fall back to
+    `now` (epoch seconds), which should be 0 unless the previous snapshot was recent.
     """
     began = {(e.kind, e.subject, ""): int(e.when) for e in events if e.bad and e.subject}
     began |= {(e.kind, e.subject, state): int(e.when) for e in events if (state := _STATES.get(e.id, e["state"]))}

@@ -56,7 +56,7 @@ class Reader:
         when: float | None = None,
         lease: LeaseView | None = None,
     ) -> Snapshot:
-        """Return a snapshot of `cib`, which must not be modified afterwards."""
+        """Build a cluster status snapshot from a CIB. The caller must not modify the CIB afterwards."""
         moment = time.time() if when is None else when
         rest, histories = _fingerprint(cib)
         shot = self._update_incrementally(cib, rest, histories, moment) if self._shot is not None else None

@@ -65,7 +65,10 @@ def add_ring(root: etree._Element, ring: RingView | None) -> None:
 
 
 def decode_ring(root: etree._Element) -> RingView | None:
-    """Decode the sender's members and votes from a fencing frame. Link states are not included."""
+    """Decode the cluster members and quorum votes from an XML frame of the status stream, or return None.
+
+    Link states are not included.
+    """
     ring = root.find("ring")
     if ring is None:
         return None
@@ -92,7 +95,7 @@ def decode_hung_controller(root: etree._Element) -> HungController | None:
 
 
 def fencing_of(root: etree._Element) -> tuple[FencingEvent, ...]:
-    """Decode the events of a fencing frame in order. Invalid timestamps become 0."""
+    """Decode the fencing events from an XML frame of the status stream, in order. Invalid timestamps become 0."""
     return tuple(_event(element) for element in root.iter("fence_event"))
 
 

@@ -43,7 +43,10 @@ class Absence:
 
     @classmethod
     def from_rejection(cls, node: str, kind: str) -> Absence:
-        """Create the record of an absent node from the reason why its packets are rejected ("" if they are not)."""
+        """Create the diagnosis for a node that has not joined, given why the local node rejects its packets.
+
+        Pass "" as the reason if its packets are not being rejected.
+        """
         if kind in ("", "key"):
             return cls(node, kind)
         return cls(node, "rejected", _REJECTIONS.get(kind, "different transport or crypto settings"))

@@ -26,7 +26,7 @@ CANNOT_JOIN = "{} is running but cannot join this node's membership: not all nod
 
 
 def advice(view: RingView) -> str:
-    """Return the most urgent advice, or a statement that the ring is healthy."""
+    """Return advice on the most urgent membership or network problem, or a message that there is none."""
     rules: tuple[Callable[[RingView], str], ...] = (
         _explain_absence,
         _check_stalls,

@@ -70,7 +70,7 @@ class LeaseView:
         return replace(self, state="held", reason="") if self.state == "none" and _UNWANTED in self.reason else self
 
     def silent_nodes(self, cib: _Element, lost: Collection[str]) -> set[str]:
-        """Return the names of the nodes whose leases will have expired if the nodes in `lost` also fail."""
+        """Return the nodes whose fencing leases have expired, or would expire if the given nodes were lost."""
         states = cib.iterfind("status/node_state")
         before = {state.get("uname", "") for state in states if integer_of(state, "id") in self.silent}
         return before | set(lost if self.held else ())
@@ -161,7 +161,10 @@ async def read_lease(settings: NodeSettings) -> LeaseView | None:
 
 
 async def lease_of(source: Source | None) -> LeaseView | None:
-    """Return a source's lease state, or None for a CIB file, an embedded cluster or a node without lease support."""
+    """Return the fencing lease state of the connected node.
+
+    Return None for a CIB file, an embedded cluster or a node without lease support.
+    """
     if not isinstance(source, LiveSource) or source.settings.embedded:
         return None
     return await read_lease(source.settings)

@@ -135,13 +135,19 @@ async def _read_membership(settings: NodeSettings) -> Membership:
 
 
 async def cancel_wait_for_all(settings: NodeSettings) -> None:
-    """End the current wait for all nodes. The option stays configured and applies again at the next start."""
+    """Cancel Corosync's wait_for_all, so that the partition can gain quorum without the missing nodes.
+
+    The option stays configured and applies again at the next start.
+    """
     async with connected(CmapClient(settings)) as client:
         await client.set("quorum.cancel_wait_for_all", cmap.CmapType.U8, 1)
 
 
 async def node_lists_of(source: Source | None) -> NodeLists | None:
-    """Return the configured and loaded node lists, or None if no daemon answers or the cluster is embedded."""
+    """Return the node list in corosync.conf together with the one that the membership daemon has loaded.
+
+    Return None if no daemon answers or the cluster is embedded.
+    """
     if isinstance(source, LiveSource) and not source.settings.embedded:
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(RING_QUERY_TIMEOUT), connected(CmapClient(source.settings)) as client:

@@ -15,7 +15,7 @@ from hashell.settings import NodeSettings
 
 @dataclass(frozen=True)
 class NodeLists:
-    """The configured and loaded node names on one host."""
+    """The node names in a host's corosync.conf, and those that its membership daemon has loaded."""
 
     file: tuple[str, ...]  #: in its corosync.conf
     ring: tuple[str, ...]  # loaded by the membership daemon
@@ -41,7 +41,10 @@ def _casefold_all(names: Iterable[str]) -> set[str]:
 
 
 def node_lists(settings: NodeSettings, ring: Iterable[str]) -> NodeLists | None:
-    """Return both node lists, or None if corosync.conf is unreadable or has unnamed nodes, which cannot be matched."""
+    """Read the node list from corosync.conf, and pair it with the membership daemon's list for comparison.
+
+    Return None if the file is unreadable or has unnamed nodes, which cannot be matched.
+    """
     try:
         text = read_local_conf(settings)
     except HashellError:

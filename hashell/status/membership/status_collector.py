@@ -1,4 +1,4 @@
-"""Collection of the data for a `RingView` from a node's membership services."""
+"""Queries a node's membership daemon for the cluster's members, links, votes and statistics."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ async def collect(settings: NodeSettings) -> RingView:
 
 
 async def read_ring(settings: NodeSettings) -> RingView | None:
-    """Return this node's view of the ring, or None if the membership daemon does not answer."""
+    """Return the membership, link and quorum status seen by this node, or None if its daemon does not answer."""
     try:
         async with asyncio.timeout(RING_QUERY_TIMEOUT):
             return await collect(settings)

@@ -45,7 +45,10 @@ class Proposal:
 
 @dataclass(frozen=True, slots=True)
 class _Demand:
-    """A lower bound on the timeout in seconds: `usual` for recurring delays and `worst` for single events."""
+    """The minimum Totem token timeout, in seconds, that one kind of measured delay requires.
+
+    `usual` covers recurring delays, and `worst` also single events.
+    """
 
     usual: float
     worst: float

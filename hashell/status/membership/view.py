@@ -90,7 +90,10 @@ class Stalls:
 
 @dataclass(frozen=True, kw_only=True)
 class RingView:
-    """One node's view of the ring. `facts` holds Totem settings and counters by cmap name."""
+    """The cluster membership as one node sees it: members, links, quorum votes and Totem statistics.
+
+    `facts` holds Totem settings and counters by cmap name.
+    """
 
     here: int
     names: Mapping[int, str]
@@ -127,14 +130,17 @@ class RingView:
         return "this node" if node == self.here else "in the ring" if node in self.members else "NOT in the ring"
 
     def is_quorate_without(self, names: Collection[str]) -> bool | None:
-        """Return whether quorum holds without `names`, counting voters and the quorum device, or None if unknown."""
+        """Return whether the cluster would keep quorum if the named nodes left, or None if that is unknown.
+
+        The votes of quorum-only nodes and of the quorum device are counted.
+        """
         if self.votes is None or not {*names} <= {*self.names.values()}:
             return None
         going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
         return self.votes.total - going >= self.votes.quorum
 
     def change_key(self) -> tuple[object, ...]:
-        """Return a key for detecting significant changes, which ignores the constantly changing statistics."""
+        """Return a value that changes when members, votes or link states change, but not when statistics do."""
         return self.members, self.votes, self.membership, [link.connected for link in self.links]
 
 

@@ -27,7 +27,7 @@ def find_affected_services(
 
 
 def _find_replaced_addresses(cib: _Element, wanted: _Element, names: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield each address that is replaced, with a description of its replacement."""
+    """Yield each virtual IP that a configuration change replaces, with a message naming the new address."""
     after = _find_addresses(wanted)
     kept = {*after.values()}
     for name, address in _find_addresses(cib).items():
@@ -43,9 +43,9 @@ def _find_addresses(cib: _Element) -> dict[str, str]:
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
-    """Yield a label such as `web (192.0.2.9)` for each top-level resource that contains a named resource.
+    """Yield a label with the name and IP addresses of each service that contains one of the given resources.
 
-    The label lists the affected IP addresses, except those in `changed`.
+    A service is a top-level resource. Only affected addresses are listed, except those in `changed`.
     """
     served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):

@@ -49,7 +49,10 @@ def members(cib: _Element, name: str) -> set[str]:
 
 
 def _restore_member_entries(cib: _Element) -> _Element:
-    """Return the CIB with an empty node entry for each member that has none, as the DC recreates deleted entries."""
+    """Return the CIB with a `<node>` entry added for each cluster member that lacks one.
+
+    This mimics the DC, which recreates such entries when they are deleted.
+    """
     known = {node.get(key) for node in cib.iterfind("configuration/nodes/node") for key in ("id", "uname")}
     missing = [
         {key: state.get(key, "") for key in ("id", "uname")}
@@ -66,7 +69,10 @@ def _restore_member_entries(cib: _Element) -> _Element:
 
 
 def schedule_after_cleanup(cib: _Element, silent: Collection[int]) -> WorkingSet:
-    """Run the scheduler, and run it again without the failures that the first transition would clear."""
+    """Return the scheduler's result for a CIB, ignoring failures that the cluster would clear automatically.
+
+    If the first scheduler run clears any fail counts, it is repeated without those failures.
+    """
     cib = _restore_member_entries(cib)
     working_set = schedule_cib(cib, silent).working_set
     void = {
@@ -82,5 +88,5 @@ def schedule_after_cleanup(cib: _Element, silent: Collection[int]) -> WorkingSet
 
 
 def plan_after_cleanup(cib: _Element, silent: Collection[int] = ()) -> Plan:
-    """Return the plan that applies once failures made obsolete by a configuration change are cleared."""
+    """Predict the cluster's actions after it clears the failures that a configuration change made obsolete."""
     return plan_from(schedule_after_cleanup(cib, silent))

@@ -77,7 +77,10 @@ def effects(
 
 
 def describe_no_effects(present: _Element) -> list[str]:
-    """Return the message for a change without effects. Without quorum, it covers only the local partition."""
+    """Return the message stating that a change stops or moves no service.
+
+    Without quorum, the message is limited to the local partition.
+    """
     return ["no service stops or moves" + " in this partition" * (present.get("have-quorum") == "0")]
 
 

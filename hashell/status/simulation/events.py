@@ -49,7 +49,7 @@ def parse_failure(text: str) -> FailSpec | None:
 
 @dataclass
 class Injections:
-    """The modifications made before a simulation, applied in field order."""
+    """The node, ticket, quorum and operation events to inject before a simulation, applied in field order."""
 
     quorum: str | None = None
     watchdog: str | None = None

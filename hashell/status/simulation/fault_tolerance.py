@@ -73,16 +73,16 @@ class Outcome:
     worst: bool = False
 
     def harmful(self) -> bool:
-        """Return whether the effects go beyond restarting the failed resource in place."""
+        """Return whether the simulated fault causes more than an in-place restart of the failed resource."""
         beyond = [name for name in self.restarted if name != self.loss.resource]
         return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
 
     def has_no_place_for(self, top: Resource) -> bool:
-        """Return whether a whole resource or group stays down even though quorum and fencing are available."""
+        """Return whether the simulated fault leaves a resource fully stopped despite quorum and working fencing."""
         return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
 
     def severity(self) -> tuple[int, ...]:
-        """Return a sort key that increases with the impact."""
+        """Return a sort key that orders simulated faults from least to most disruptive."""
         return (len(self.down), len(self.unfenced), len(self.moved), len(self.restarted), len(self.fewer))
 
     def as_json(self) -> dict[str, Any]:
@@ -102,7 +102,10 @@ class Outcome:
 
 
 class Survival:
-    """Simulates faults on a copy of a CIB. `now` is the effective date, and `ring` supplies the current votes."""
+    """Simulates node losses and resource failures on a copy of a CIB, to analyse its fault tolerance.
+
+    `now` is the effective date, and `ring` supplies the current quorum votes.
+    """
 
     def __init__(self, cib: _Element, most: int, now: DateTime, ring: RingView | None = None) -> None:
         self._ring = ring
@@ -140,7 +143,7 @@ class Survival:
 
     @cached_property
     def _board(self) -> Board | None:
-        """The status board, built only if the CIB records failures."""
+        """The cluster status before any simulated fault, or None if the CIB records no failed operations."""
         return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
 
     def doubts(self) -> list[str]:
@@ -153,7 +156,7 @@ class Survival:
             yield self.outcome(loss)
 
     def with_loss(self, loss: Loss) -> _Element:
-        """Return a copy of the CIB with the fault injected, before any recovery."""
+        """Return a copy of the CIB as it would be right after a node loss or resource failure, before recovery."""
         cib = deepcopy(self.cib)
         recorder = Recorder(cib, self.now.epoch())
         for name in loss.nodes:
@@ -165,7 +168,7 @@ class Survival:
         return cib
 
     def has_quorum_without(self, lost: Collection[str]) -> bool:
-        """Return whether quorum holds without `lost`, which may name cluster nodes, voters or remote nodes."""
+        """Return whether the cluster keeps quorum without the given cluster nodes, voters or remote nodes."""
         left = {node.name for node in self.usual.nodes if node.online and node.name in self.names}.difference(lost)
         if self._ring is not None:
             voters = (name for name in lost if name in self._ring.voters)
@@ -247,7 +250,7 @@ class Survival:
 
 
 def rank(outcomes: list[Outcome]) -> list[Outcome]:
-    """Sort outcomes by increasing impact and mark the worst."""
+    """Sort the results of fault simulations from least to most disruptive, and flag the worst."""
     ranked = sorted(outcomes, key=lambda outcome: (outcome.harmful(), outcome.severity()))
     if ranked and ranked[-1].harmful():
         top = ranked[-1].severity()
@@ -297,7 +300,10 @@ def _blocked(leaf: Resource, task: str, *, optional: bool = False) -> bool:
 
 
 def compare(before: Places, after: Places, outcome: Outcome) -> None:
-    """Record the differences between two placements in `outcome`."""
+    """Compare resource placement before and after a simulated fault.
+
+    The resources that stopped, moved or lost instances are recorded in `outcome`.
+    """
     for unit, old in before.items():
         new = after.get(unit, ())
         if not old or sorted(old) == sorted(new):

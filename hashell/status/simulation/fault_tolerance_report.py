@@ -27,7 +27,7 @@ _SHOWN = 6  # maximum number of names per cell
 
 
 def render_survival(survival: Survival, ranked: list[Outcome], form: str) -> str:
-    """Render the analysis. `form` is text, json or xml."""
+    """Render the results of the fault tolerance analysis as text, JSON or XML."""
     if form == "json":
         return json.dumps(table_data(survival, ranked), indent=2, ensure_ascii=False)
     if form == "xml":
@@ -36,7 +36,7 @@ def render_survival(survival: Survival, ranked: list[Outcome], form: str) -> str
 
 
 def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> list[str]:
-    """Format ranked outcomes as a table, followed by one line for the harmless cases and one for the worst.
+    """Format the results of fault simulations as a table, then summarize the harmless cases and the worst one.
 
     If the table is wider than a nonzero `width`, the cases are listed vertically instead.
     """
@@ -123,6 +123,9 @@ def _describe_outcome(outcome: Outcome) -> str:
 
 
 def table_data(survival: Survival, ranked: list[Outcome]) -> dict[str, Any]:
-    """Return the data for JSON and XML output: normal placement, all cases and fence device warnings."""
+    """Return the fault tolerance analysis as a dictionary for JSON and XML output.
+
+    It holds the normal resource placement, each simulated fault's result, and fence device warnings.
+    """
     usual = {unit: list(nodes) for unit, nodes in survival.places.items()}
     return {"places": usual, "cases": [outcome.as_json() for outcome in ranked], "doubts": survival.doubts()}

@@ -38,7 +38,10 @@ _NO_ACTIONS = Plan((), ())
 
 @dataclass(frozen=True)
 class Forecast:
-    """A view of a plan that separates the effects of a change from actions that happen anyway or cannot succeed."""
+    """The cluster actions predicted for a configuration change.
+
+    Actions that the change causes are kept apart from those that would happen anyway or cannot succeed.
+    """
 
     plan: Plan = _NO_ACTIONS
     baseline: Plan = _NO_ACTIONS  # the plan without the change
@@ -91,23 +94,23 @@ class Forecast:
 
     @property
     def steps(self) -> tuple[str, ...]:
-        """The steps that the change causes: fencing first, then disruptive actions, then starts."""
+        """Descriptions of the actions that the configuration change causes: fencing, disruptions, then starts."""
         return tuple(step.text for step in self._effective)
 
     @property
     def disturbed(self) -> tuple[str, ...]:
-        """The resources that the change stops, moves, restarts or demotes."""
+        """The resources that the configuration change would stop, move, restart or demote."""
         return self._select_affected(self.plan.disturbed)
 
     @property
     def stopped(self) -> tuple[str, ...]:
-        """The resources that the change leaves stopped."""
+        """The resources that the configuration change would leave stopped."""
         stops = [step.about for step in self._effective if step.counted == "stops"]
         return self._select_affected((*self.plan.stopped, *stops))
 
     @property
     def failed_starts(self) -> tuple[str, ...]:
-        """The unstartable resources that the change would try to start."""
+        """The resources that the configuration change would try to start, but that are expected to fail."""
         return tuple(dict.fromkeys(step.about for step in self._caused if self._fails(step)))
 
     @property
@@ -117,7 +120,7 @@ class Forecast:
 
     @property
     def waiting(self) -> tuple[str, ...]:
-        """The resources whose actions are blocked with or without the change."""
+        """The resources whose scheduled actions are blocked, whether or not the configuration change is made."""
         return tuple(dict.fromkeys(step.about for step in self._unrelated if step.counted == BLOCKED))
 
     def line(self) -> str:
@@ -136,7 +139,7 @@ def _in_a_line(steps: Sequence[str]) -> str:
 
 
 def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
-    """Predict the actions for a CIB without modifying it."""
+    """Predict the actions that the cluster would take for a CIB, without modifying the CIB."""
     imagined: tuple[str, ...] = ()
     if cib.find("status/node_state") is None:
         cib, imagined = as_if_up(cib)
@@ -150,18 +153,21 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
 
 
 def encode_forecast(forecast: Forecast) -> dict[str, object]:
-    """Return a result of `forecast_of` in a form that can be serialized as JSON."""
+    """Convert a forecast of cluster actions into JSON-serializable data."""
     return {**forecast.plan._asdict(), "imagined": forecast.imagined, "problem": forecast.problem}
 
 
 def decode_forecast(data: Mapping[str, Any]) -> Forecast:
-    """Rebuild the forecast that `encode_forecast` encoded."""
+    """Rebuild a forecast of cluster actions from its JSON form."""
     plan = Plan(tuple(map(NodeAction._make, data["nodes"])), tuple(map(ResourceChange._make, data["changes"])))
     return Forecast(plan, imagined=tuple(data["imagined"]), problem=data["problem"])
 
 
 def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[str]:
-    """Return a table of the effects of losing each node, starting from the state after the CIB's own transition."""
+    """Simulate the loss of each node, and return the effects on resources as a text table.
+
+    The simulation assumes that the actions currently due for the CIB have completed.
+    """
     if cib.find("status/node_state") is None:
         cib, _ = as_if_up(cib)
     survival = Survival(cib_after_transition(cib), 1, host_now(), ring)
@@ -170,12 +176,18 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
 
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
-    """Return a CIB's predicted actions (query "plan") or else its node loss table, as JSON-serializable data."""
+    """Run the requested simulation on a CIB and return its result as JSON-serializable data.
+
+    The query "plan" predicts the cluster's next actions; any other simulates the loss of each node.
+    """
     return encode_forecast(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
 
 
 def serve() -> None:
-    """Answer queries until the end of input. Each is a JSON header line followed by a CIB."""
+    """Answer simulation requests from stdin until it is closed, writing each result to stdout as JSON.
+
+    A request is a JSON header line followed by a CIB.
+    """
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)

@@ -33,7 +33,10 @@ class PredictedOutage:
     quorum_lost: bool = False  # the remaining nodes lose quorum
 
     def words(self) -> str:
-        """Describe the outage without a final period, or return "" if there is none."""
+        """Return a warning about the predicted loss of services or quorum, or "" if there is none.
+
+        The text has no final period.
+        """
         named = ", ".join(self.services[:_SHOWN])
         if len(self.services) > _SHOWN:
             named += f" and {len(self.services) - _SHOWN} more"
@@ -44,7 +47,7 @@ class PredictedOutage:
 
 
 def predict_stop_outage(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> PredictedOutage:
-    """Predict the outage from stopping `nodes`."""
+    """Predict which resources would go down if the given nodes were stopped."""
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
@@ -88,7 +91,10 @@ def _has_permanent_maintenance(cib: Cib, node: str) -> bool:
 
 
 def describe_left_running(cib: Element, nodes: Collection[str]) -> str:
-    """Describe the risk from resources left running on stopped `nodes`, without a final period, or return ""."""
+    """Return a warning about resources that would keep running on nodes after their cluster services stop.
+
+    The text has no final period, and is "" if there is no risk.
+    """
     if doubled := find_duplicated_by_stop(cib, nodes):
         return f"{' '.join(doubled)} would keep running in maintenance and, without fencing, also be started elsewhere"
     if fenced := find_fenced_by_stop(cib, nodes):
@@ -100,7 +106,7 @@ def describe_left_running(cib: Element, nodes: Collection[str]) -> str:
 
 
 def describe_disconnect_risk(cib: Element, after: Element) -> str:
-    """Describe the risk from resources left running on remote nodes whose connection a change stops, or return ""."""
+    """Return a warning if a change would disconnect remote nodes while their resources keep running, else ""."""
     if not has_remote_node_in_maintenance(after):
         return ""
     ending = {*plan_of(after).stopped} - {*plan_of(cib).stopped}
@@ -136,9 +142,9 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
 
 
 def describe_partition_risk(cib: Element, nodes: Sequence[str], then: str = "those resources will stop") -> str:
-    """Return a warning that unreachable `nodes` may be active in another partition, or "" if this one has quorum.
+    """Return a warning that unreachable nodes may be running resources in another partition.
 
-    `then` describes the consequence if they are.
+    Return "" if the local partition has quorum. `then` is the text that describes the consequence.
     """
     heard = {state.get("uname") for state in cib.iterfind("status/node_state") if is_member(state)}
     away = [name for name in nodes if name not in heard]
@@ -148,7 +154,7 @@ def describe_partition_risk(cib: Element, nodes: Sequence[str], then: str = "tho
 
 
 def predict_standby_outage(cib: Element, nodes: Sequence[str]) -> PredictedOutage:
-    """Predict the outage from putting `nodes` in standby."""
+    """Predict which resources would go down if the given nodes were put in standby."""
     return PredictedOutage(nodes, _find_stopped_resources(cib, _with_standby(cib, nodes)))
 
 
@@ -160,7 +166,7 @@ def _with_standby(cib: Element, nodes: Collection[str]) -> Element:
 
 
 def predict_edit_outage(cib: Element, edit: Callable[[Cib], object]) -> PredictedOutage:
-    """Predict the outage from applying `edit` to a copy of `cib`."""
+    """Predict which resources would go down after a configuration edit, by trying it on a copy of the CIB."""
     after = Cib(deepcopy(cib))
     edit(after)
     return PredictedOutage((), _find_stopped_resources(cib, after.root))
@@ -193,9 +199,9 @@ class DeferredActions:
 
 
 def predict_maintenance_end(cib: Element, after: Element) -> DeferredActions:
-    """Predict the disruptive actions if maintenance ends between `cib` and `after`.
+    """Predict the fencing and other disruptions that follow when a CIB change ends maintenance mode.
 
-    Without quorum, only the stops happen immediately; the rest follows when quorum returns.
+    Without quorum, only resource stops happen immediately; the rest follows when quorum returns.
     """
     if _find_unmanaged(cib) <= _find_unmanaged(after):
         return DeferredActions((), (), ())

@@ -38,7 +38,7 @@ _QUIET = ("Start", "Promote", "Reload")
 
 
 class Step(NamedTuple):
-    """One action in a plan. `about` names its node or resource."""
+    """One action that the cluster is predicted to take. `about` names the affected node or resource."""
 
     text: str
     counted: str  # its summary category; "" if it is not counted
@@ -63,29 +63,29 @@ class Plan(NamedTuple):
 
     @property
     def possible(self) -> list[ResourceChange]:
-        """The resource changes that are not blocked."""
+        """The predicted resource actions that the cluster can execute, excluding blocked ones."""
         return [change for change in self.changes if not change.blocked]
 
     @property
     def disturbed(self) -> tuple[str, ...]:
-        """The resources that stop, move, restart or are demoted."""
+        """The resources that the predicted transition stops, moves, restarts or demotes."""
         return tuple(dict.fromkeys(base_name(change.id) for change in self.possible if change.kind not in _QUIET))
 
     @property
     def stopped(self) -> tuple[str, ...]:
-        """The resources that stop and stay stopped."""
+        """The resources that the predicted transition stops and does not start again."""
         return tuple(dict.fromkeys(base_name(change.id) for change in self.possible if change.kind == "Stop"))
 
     def told(self) -> list[ResourceChange]:
-        """Return the resource changes with the most disruptive first."""
+        """Return the resource actions of the predicted transition, most disruptive first."""
         return sorted(self.changes, key=lambda change: _ORDER.index(_summary_category(change)))
 
     def summary(self) -> str:
-        """Return the step counts, such as `stops 1, moves 2, restarts 0, starts 3`."""
+        """Summarize the predicted actions as counts, such as `stops 1, moves 2, restarts 0, starts 3`."""
         return summary_of(step.counted for step in self.steps())
 
     def steps(self) -> list[Step]:
-        """Return all steps: node actions first, then resource changes with the most disruptive first."""
+        """Return all predicted actions: those on nodes, then those on resources with the most disruptive first."""
         nodes = [Step(str(one), "FENCES" if one.fences else "", one.node) for one in self.nodes]
         return [*nodes, *(Step(str(one), _summary_category(one), base_name(one.id)) for one in self.told())]
 
@@ -94,7 +94,7 @@ class Plan(NamedTuple):
 
 
 def summary_of(counted: Iterable[str]) -> str:
-    """Format the number of steps in each summary category."""
+    """Count predicted actions by type, and format the counts as in `stops 1, moves 2, restarts 0, starts 3`."""
     counts = Counter(counted)
     words = [*(word for word in _ORDER if word not in _RARE), *(word for word in _RARE if counts[word])]
     return ", ".join(f"{word} {counts[word]}" for word in words)
@@ -137,7 +137,7 @@ def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
 
 
 def plan_from(working_set: WorkingSet) -> Plan:
-    """Extract the plan from a scheduled working set."""
+    """Return the node and resource actions that a completed scheduler run has decided on."""
     deleted = {leaf.id for top in working_set.resources for leaf in top.leaves() if leaf.removed}
     changes = [
         change._replace(reason="as it is deleted") if change.kind == "Stop" and change.id in deleted else change

@@ -33,8 +33,9 @@ def cib_after_transition(cib: _Element, now: DateTime | None = None) -> _Element
 
 
 def _erase_deleted_history(cib: _Element, deleted: Collection[str]) -> None:
-    """Erase the history of deleted resources that have stopped, as nodes do, so that deleted fence devices do not
-    count.
+    """Erase from the CIB the operation history of resources that were deleted and have stopped.
+
+    Real nodes do the same. Otherwise a deleted fence device would still appear to exist.
     """
     for histories in cib.iterfind("status/node_state/lrm/lrm_resources"):
         for history in [each for each in histories if each.get("id") in deleted and not was_active(each)]:

@@ -91,7 +91,10 @@ class Simulation:
 
     @collector_paused()
     def status(self) -> None:
-        """Unpack the input, show its status and apply the injections. Raises HashellError if the CIB is too old."""
+        """Load the simulation's CIB, print the initial cluster status and inject the requested events.
+
+        Raises HashellError if the CIB is too old.
+        """
         request = self.request
         last = not (request.keep or request.execute or request.injections)
         self._model = self._unpack(self.cib if last and request.silent is None else self._scheduler_input())

@@ -1,4 +1,4 @@
-"""Sorting of a plan's changes into a possible execution order."""
+"""Sorting of predicted resource actions into an order in which the cluster could execute them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ if TYPE_CHECKING:
 
 
 def sort_by_start_order(working_set: WorkingSet, changes: Sequence[ResourceChange]) -> tuple[ResourceChange, ...]:
-    """Sort changes so that each start follows those it depends on. Other changes come first, in their order."""
+    """Sort predicted resource actions so that each start follows the starts it depends on.
+
+    All other actions come first, in their original order.
+    """
     starts = {a.rsc.id: a for a in working_set.actions if a.task == "start" and a.rsc is not None and not a.optional}
     places: dict[int, int] = {}
     for change in changes:
@@ -22,7 +25,10 @@ def sort_by_start_order(working_set: WorkingSet, changes: Sequence[ResourceChang
 
 
 def _place(last: Action, places: dict[int, int]) -> None:
-    """Number an action and its prerequisites in dependency order, storing the numbers by id in `places`."""
+    """Assign topological sort positions to a scheduled action and its prerequisites.
+
+    The positions are stored by action id in `places`.
+    """
     seen = {last.id}
     path = [(last, iter(last.before))]
     while path:

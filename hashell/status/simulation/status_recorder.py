@@ -156,7 +156,7 @@ class Recorder:
         return element, True
 
     def record(self, resource: _Element, node: str, op: Operation, *, target_rc: int = 0, only: bool = True) -> None:
-        """Write an operation result into the history element `resource`.
+        """Write a simulated operation result into a resource's operation history in the CIB.
 
         If the resource has several histories on the node (`only` is False), call ids restart at 1, because it is
         ambiguous which one to continue.

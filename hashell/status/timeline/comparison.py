@@ -32,9 +32,10 @@ class State:
 
 
 def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
-    """Return the cluster state just after `when`, or None if there are no scheduler inputs.
+    """Reconstruct the cluster state just after a given time from saved scheduler inputs; None if none exist.
 
-    This is the input of a transition that followed immediately, or else the simulated outcome of the previous one.
+    The result is the input of a transition that followed immediately, or else the simulated outcome of the previous
+    one.
     """
     after = next((one for one in inputs if one.when >= when - 0.5), None)
     before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)
@@ -63,7 +64,7 @@ def outcome_of(cib: etree._Element) -> etree._Element:
 
 
 def compare_states(old: State, new: State) -> list[str]:
-    """Return lines describing the status changes between two states, followed by a configuration diff."""
+    """Describe how the cluster changed between two points in time: status changes, then a configuration diff."""
     before, after = (replace(build_board(state.cib), version=(0, 0, 0)) for state in (old, new))
     lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "Status changes"]
     lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  none"]

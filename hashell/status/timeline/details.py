@@ -28,7 +28,10 @@ Section = tuple[str, list[str]]
 
 
 def explain_entry(past: Past, moment: TimelineEntry, fencing: FencingEvent | None = None) -> list[str]:
-    """Return an entry's details as headings with indented lines. `fencing` is the matching fencing event, if any."""
+    """Return the details of a history timeline entry as lines of text, grouped under headings.
+
+    `fencing` is the matching fencing event, if any.
+    """
     lines = [f"{format_local_time(moment.when)} {moment.text}"]
     for title, said in _sections(past, moment, fencing):
         if said:
@@ -88,7 +91,10 @@ def _loss(past: Past, moment: TimelineEntry) -> list[str]:
 
 
 def _nearby_log_lines(past: Past, moment: TimelineEntry) -> list[str]:
-    """Return the log lines around an entry, preferring those that mention its resources and nodes."""
+    """Return the lines logged around the time of a cluster history event.
+
+    Lines that mention the event's resources and nodes are preferred.
+    """
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= _AROUND]
     lines = past.records.shown(near)
     names = past.names()

@@ -59,7 +59,7 @@ class Past:
         self.records = Records(self.source, [], start=self.start)
 
     def read(self) -> Iterator[TimelineBatch]:
-        """Yield batches of entries as they become available."""
+        """Load the cluster's history, yielding batches of timeline entries as they become available."""
         with ThreadPoolExecutor(max(len(self.pieces), 1)) as pool:
             waiting = {pool.submit(_fetch, piece) for piece in self.pieces}
             while waiting:
@@ -110,10 +110,10 @@ def _ignore_progress(_nodes: list[str]) -> Iterator[Progress]:
 
 
 def open_past(kind: str, what: Sequence[str], start: float) -> Past:
-    """Open a source's history since `start`. Raises HashellError if there is none.
+    """Return a loader for a cluster's history since `start`. Raises HashellError if there is no history.
 
-    `kind` determines the meaning of `what`: a path for `folder` and `file`, JSON settings for `node`, and ssh host
-    names for `hosts`.
+    `what` gives the location, in a form that depends on `kind`: a path for "folder" and "file", JSON node settings for
+    "node", and SSH host names for "hosts".
     """
     match kind:
         case "folder":

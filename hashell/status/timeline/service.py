@@ -40,7 +40,7 @@ class Service:
             self._out.flush()
 
     def read(self) -> None:
-        """Load the history and send each batch."""
+        """Load the cluster's history, and send the timeline entries to the front end in batches."""
         try:
             for portion in self._past.read():
                 self.tell(**{field.name: getattr(portion, field.name) for field in fields(portion)})

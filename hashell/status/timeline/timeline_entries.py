@@ -36,7 +36,7 @@ _KINDS = {"resource": Kind.SERVICE, "failure": Kind.SERVICE, "node": Kind.NODE, 
 
 @dataclass(frozen=True, slots=True)
 class TimelineEntry:
-    """One row of the history: an event, a decision or a log line. `when` is epoch seconds."""
+    """One row of the history timeline: an event, a scheduler run or a log line. `when` is epoch seconds."""
 
     when: float
     kind: Kind
@@ -53,12 +53,12 @@ class TimelineEntry:
 
     @property
     def key(self) -> str:
-        """An identifier that stays the same when a placeholder entry is filled in."""
+        """An identifier for this timeline entry that stays the same when its details are loaded later."""
         return f"{self.kind}/{self.place or self.text}/{self.when:.3f}"
 
 
 def from_logs(lines: list[LogLine], names: Names) -> list[TimelineEntry]:
-    """Return entries for the merged events of all nodes and for the newest notable log lines."""
+    """Build history timeline entries from all nodes' logs: cluster events and the newest notable log lines."""
     notable = [line for line in lines if line.is_notable][-LINES:]
     rows = [TimelineEntry(line.when, Kind.LOG, f"{line.node} {line.text}", line.is_error) for line in notable]
     return [*map(TimelineEntry.of, merge_cluster_events(lines, names)), *rows]

@@ -22,7 +22,7 @@ _BEFORE = 0.001
 
 
 def placeholder_entry(one: PeInput) -> TimelineEntry:
-    """Return a placeholder entry for a transition that has not been analysed yet."""
+    """Return a temporary timeline entry for a saved scheduler input that has not been analysed yet."""
     return TimelineEntry(one.when, Kind.DECISION, f"{one.node or 'the DC'} decided ({one.name})", place=str(one.path))
 
 

@@ -1,7 +1,7 @@
-"""Explanations of resource placement, derived from the reasons in the scheduler's ledger.
+"""The `why` command's explanations of resource placement, based on the reasons that the scheduler records.
 
-`explain.explain_resource` schedules a CIB with the ledger enabled and returns an `Explanation`, which `explain` renders
-as lines. The detail views add failures, operations and logs.
+`explain.explain_resource` runs the scheduler with recording enabled and returns an `Explanation`, which `explain`
+renders as lines. The detail views add failures, operations and logs.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def explain(cib: _Element, *words: str, form: str = "text", **state: Any) -> list[str]:
-    """Return the result of `build_explanation` as lines of text, json or xml."""
+    """Explain why a resource is in its current state, as lines of text, JSON or XML."""
     return render_explanation(build_explanation(cib, *words, **state), form)
 
 

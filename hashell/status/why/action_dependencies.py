@@ -122,7 +122,7 @@ def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: 
 
 
 def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
-    """Explain an action that is blocked by too few clone instances or by fencing."""
+    """Explain why a scheduled action is blocked: too few clone instances can start, or a node needs fencing."""
     if gate.key.startswith("clone-one-or-more:"):
         id = gate.key.partition(":")[2]
         return [
@@ -207,7 +207,10 @@ def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
 
 
 def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
-    """Return the restart causes within the resource: changed parameters, multiple activity or a failure inside it."""
+    """Return the reasons for a restart that come from the resource itself rather than its dependencies.
+
+    These are changed parameters, being active on several nodes, or the failure of a resource that it contains.
+    """
     found: list[Cause] = []
     for entry in case.facts(rsc, Kind.PARAMETERS):
         found.append(Cause(kind=entry.kind, id=entry.id, text="its parameters have changed since it was started"))

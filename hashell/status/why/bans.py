@@ -35,7 +35,7 @@ _Writer = Callable[["Case", "Resource", Entry, "Node", int], list[Cause]]
 
 
 def ban_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
-    """Return the causes that ban the resource from the node, shortest chain first; empty if only scores decide."""
+    """Return the reasons why the resource is banned from the node, most direct first; empty if it is allowed."""
     found = node_causes(case, node)
     for entry in case.entries(rsc, node):
         writer = _WRITERS.get(entry.kind)
@@ -214,7 +214,7 @@ def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int)
 def _incomplete_primary_cause(
     case: Case, found: ColocationPartner, there: list[Resource], node: Node, depth: int
 ) -> Cause:
-    """Explain why a colocation fails although its primary is on the node: the primary is blocked or partly stopped."""
+    """Explain that a resource cannot run because the one it is colocated with is blocked or partly stopped."""
     state, why = f"which is blocked on {node.name}", [cause for leaf in there for cause in case.unmanaged_causes(leaf)]
     part = next((leaf for leaf in found.other.leaves() if leaf.assigned_node is None), None)
     if not why and part is not None and depth < MAX_CAUSE_DEPTH:
@@ -278,7 +278,7 @@ def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) ->
 
 
 def _other_colocation_causes(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
-    """Explain how a colocation with a third resource bans this resource's partner from the node, if one does."""
+    """Explain why a resource's colocation partner cannot run on a node, if another colocation is the reason."""
     for entry in case.entries(other, node) if depth < MAX_CAUSE_DEPTH else ():
         if entry.kind == Kind.COLOCATION and is_ban(entry) and entry.other is not rsc:
             return tuple(_colocation(case, other, entry, node, depth)[:1])

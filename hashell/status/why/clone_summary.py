@@ -45,7 +45,7 @@ def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer
 
 
 def _pluralize_cause(cause: Cause, node: str) -> Cause:
-    """Reword a cause to apply to several nodes, by replacing the node's name with "each of them".
+    """Generalize the explanation for one node to several, by replacing the node's name with "each of them".
 
     That phrase is singular, so the verbs still agree.
     """

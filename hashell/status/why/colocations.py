@@ -18,7 +18,10 @@ _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
 
 
 class ColocationPartner:
-    """The other resource in a colocation. `words` describes the constraint, and `place` names that resource's nodes."""
+    """The resource that another one is colocated with, together with text for explaining the constraint.
+
+    `words` describes the constraint, and `place` names the partner's nodes.
+    """
 
     def __init__(self, case: Case, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation) -> None:
         group = rsc.parent if entry.id == "#group-members" else None

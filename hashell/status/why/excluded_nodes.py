@@ -9,7 +9,10 @@ from hashell.status.why.explanation_model import Cause, Explanation
 
 
 def mark_excluded_nodes(explanation: Explanation, excluded: Collection[str]) -> Explanation:
-    """Return the explanation without the advice to start the `excluded` nodes, which run but cannot join."""
+    """Correct a `why` explanation for nodes that appear offline but are running and unable to join.
+
+    The advice to start them is replaced with `corosync status`.
+    """
     futile = {f"cluster start {node}" for node in excluded}
 
     def correct(cause: Cause) -> Cause:

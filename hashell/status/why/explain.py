@@ -216,7 +216,7 @@ def _on_node(case: Case, rsc: Resource, node: Node) -> Answer:
 
 
 def _is_forbidden(rsc: Resource, causes: list[Cause]) -> bool:
-    """Return whether the causes would prevent even an explicit move to the node."""
+    """Return whether the reasons that keep a resource off a node would also block an explicit move there."""
     if rsc.assigned_node is None and causes and causes[0].kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return True
     return not all(map(is_soft_cause, causes))

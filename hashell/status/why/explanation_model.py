@@ -1,4 +1,4 @@
-"""The data model of an explanation (answers with trees of causes), and its text and JSON forms."""
+"""Data classes for the output of `why`: statements with their nested causes, rendered as text or JSON."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Cause:
     action: str = ""  #: the action of that operation, if known
 
     def depth(self) -> int:
-        """Return the length of the longest chain of causes that starts here."""
+        """Return the number of levels in the tree formed by this cause and its underlying causes."""
         return 1 + max((cause.depth() for cause in self.because), default=0)
 
     def as_json(self) -> dict[str, Any]:
@@ -76,7 +76,7 @@ class Answer:
 
 @dataclass(frozen=True, kw_only=True)
 class Explanation:
-    """All answers about one resource, one node, or a resource on a node."""
+    """The result of a `why` query: statements about a resource or node, each with its causes."""
 
     resource: str
     node: str = ""
@@ -98,9 +98,9 @@ class Explanation:
         return ": ".join(parts)
 
     def lines(self, called: Callable[[str], str] = str) -> list[str]:
-        """Render each answer followed by its causes, the decisive one first.
+        """Render the explanation as text: each statement followed by its causes, the decisive one first.
 
-        `called` renders a shell command for the front end.
+        The `called` callback formats suggested commands.
         """
         found = (
             [f"{' '.join(self.unseen)} may be running resources: this is only the view of the local partition."]
@@ -131,21 +131,24 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
 
 
 def walk(causes: Iterable[Cause]) -> Iterator[Cause]:
-    """Yield the causes and all deeper ones."""
+    """Yield each of the given causes and, recursively, the causes underlying it."""
     for cause in causes:
         yield cause
         yield from walk(cause.because)
 
 
 def is_soft_cause(cause: Cause) -> bool:
-    """Return whether the cause is only a preference, or a colocation with resources that could move too."""
+    """Return whether a reason for a resource's placement is one that an explicit move could override.
+
+    This holds for mere preferences, and for colocations with resources that could move too.
+    """
     if cause.kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return all(is_soft_cause(deeper) for deeper in cause.because)
     return cause.kind in _SOFT or (cause.value is not None and cause.value > -INF)
 
 
 def shortest_first(causes: list[Cause]) -> list[Cause]:
-    """Return the causes without duplicates, stably sorted by the depth of their chains."""
+    """Deduplicate the causes in an explanation, and stably sort them with the most direct ones first."""
     unique: dict[tuple[str, str, str, str], Cause] = {}
     for cause in causes:
         unique.setdefault((cause.kind, cause.id, cause.node, cause.text), cause)

@@ -90,7 +90,7 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
 
 
 def _explain_failed_fencing(nodes: Collection[str], board: Board) -> Iterator[Answer]:
-    """Yield the last failed attempt for each of these nodes that still has to be fenced."""
+    """Yield an explanation for each of the given nodes that is unclean and whose last fencing attempt failed."""
     for name in (node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"):
         ended = (event for event in board.fencing if event.target == name and event.state != "pending")
         last = max(ended, key=lambda event: event.moment, default=None)

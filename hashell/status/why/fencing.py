@@ -80,10 +80,10 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
 
 
 def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Return whether a lost node had rejoined by the time `before`, so that a later fencing is unrelated.
+    """Return whether a lost node rejoined before a fencing event, which makes that event unrelated to the loss.
 
-    The rejoin counts if the node had been fenced, or if it came well before the scheduler's fencing decision at the
-    time `decided`.
+    `before` is the cutoff time. A rejoin counts only if the node had already been fenced, or if it came well before the
+    scheduler decided to fence (`decided`).
     """
     own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
@@ -130,9 +130,9 @@ def _decision(
 
 
 def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
-    """Describe where the node's resources went, with their downtime if the logs show it.
+    """Describe where a fenced node's resources moved, with their downtime if the logs show it.
 
-    `is_done` is whether fencing succeeded. Only the logs show whether the following starts did.
+    `is_done` is whether fencing succeeded. Only the logs can confirm that the resources started afterwards.
     """
     if away:
         yield f"resources recovered: {format_name_list(list(away.values()))}"

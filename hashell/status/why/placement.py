@@ -1,4 +1,4 @@
-"""Explanations of why a resource is on a node, is not, or moves: bans first, then the deciding scores."""
+"""Explanations of why the scheduler chose or rejected a node for a resource, from its bans and scores."""
 
 from __future__ import annotations
 
@@ -73,7 +73,10 @@ def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
 
 
 def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Explain a resource's placement by the finite negative score of the next best node; empty if none has one."""
+    """Explain that a resource runs on its node because the best alternative has a negative score.
+
+    Return [] if no other available node has a finite negative score.
+    """
     open_to = [n for n in case.ws.nodes if n is not node and is_node_available(n) and -INF < score_on(rsc, n) < 0]
     best = max(open_to, key=lambda other: score_on(rsc, other), default=None)
     if best is None:
@@ -88,7 +91,7 @@ def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[
 
 
 def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Explain that no other node is allowed, giving the decisive ban for each."""
+    """Explain that a resource can run on only one node, giving the main reason why each other node is banned."""
     others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
     if not others:
         return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node")]

@@ -15,7 +15,7 @@ _CLEANUP = re.compile(r"resource cleanup \S+")
 
 
 def suggest_commands(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
-    """Return the suggested shell commands, most helpful first; none for a healthy resource.
+    """Return the shell commands that may fix a resource's problems, most helpful first; none if it is healthy.
 
     `places` maps the resource's active nodes to whether it is promoted there. A ban from another node or a limit on
     promotions is not a problem, and lifting it could interrupt the resource.

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Case(ABC):
-    """The result of scheduling a copy of a CIB with the ledger enabled.
+    """A scheduler run on a copy of a CIB, with the reason for each decision recorded for later lookup.
 
     The abstract methods, implemented in the `explain` module, let causes be followed from one resource to the next.
     `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids

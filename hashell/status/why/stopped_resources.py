@@ -117,7 +117,7 @@ def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
 
 
 def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
-    """Return the reasons why the resource runs on no node, shortest chain first."""
+    """Return the reasons why the resource runs on no node, most direct first."""
     if rsc.variant != Variant.PRIMITIVE:
         return _collective(case, rsc, depth)
     ws = case.ws
@@ -148,7 +148,10 @@ def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
 
 
 def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
-    """Return the causes common to all nodes or, if there are none, the decisive cause for each node."""
+    """Merge the per-node reasons why a resource cannot run into one list.
+
+    It holds the reasons common to all nodes or, if there are none, the main reason for each node.
+    """
     if not by_node:
         return [Cause(kind="no-nodes", text="the cluster has no nodes")]
     keys = [{(cause.kind, cause.id) for cause in causes if not cause.node} for _, causes in by_node]
@@ -163,9 +166,10 @@ def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
 
 
 def _rank_cause(cause: Cause) -> tuple[bool, bool]:
-    """Return a sort key that puts failures first and colocations last. Dependent resources quote only the first cause.
+    """Return a sort key for the reasons why a resource is stopped: failures first, colocations last.
 
-    A colocation only selects a node; the obstacle on that node is the reason why the resource is stopped.
+    The order matters because explanations of dependent resources quote only the first reason. A colocation only selects
+    a node; the obstacle on that node is the real reason.
     """
     return not any(each.failed for each in walk([cause])), cause.kind == Kind.COLOCATION and not cause.because
 

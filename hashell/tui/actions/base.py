@@ -33,12 +33,15 @@ class MonitorBase(TypeAhead):
 
     @property
     def can_change(self) -> bool:
-        """Whether changes are allowed: the view is writable and shows the cluster's current state."""
+        """Whether the user may change the cluster: the monitor is not read-only and shows the live state."""
         return not self.read_only and self.view.watched.operator is not None and self.view.is_present
 
     @property
     def can_configure(self) -> bool:
-        """Whether the configuration may be edited, which includes running any program on the nodes."""
+        """Whether the user may edit the cluster configuration.
+
+        Restricted sessions may not, because editing it allows running any program on the nodes.
+        """
         return self.can_change and not self.restricted
 
     def format_command(self, command: str) -> str:
@@ -111,7 +114,7 @@ class MonitorBase(TypeAhead):
         timeout: float | None = None,
         markup: bool = True,
     ) -> None:
-        """Show a notification, replacing suggested commands with their keys if changes are allowed.
+        """Show a notification. If the user may change the cluster, suggested commands appear as keyboard shortcuts.
 
         Markup is always disabled, because agent output and names may contain brackets.
         """

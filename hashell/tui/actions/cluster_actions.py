@@ -48,7 +48,7 @@ class ClusterActions(MonitorBase):
         self._left: list[str] = []  # changes in progress when the user quit
 
     def may_change(self) -> bool:
-        """Return whether changes are allowed; if not, show the reason."""
+        """Return whether the user may change the cluster from the current view; if not, show the reason."""
         if self.read_only or self.view.watched.operator is None:
             self.warn("this view is read-only")
         elif not self.view.is_present:
@@ -74,7 +74,10 @@ class ClusterActions(MonitorBase):
         self.push_screen(Confirm(question, effect, self.preview_stream(planned_action(action))), answered)
 
     def preview_stream(self, planned: PlannedChange) -> PreviewStream | None:
-        """Return a stream of previews of a change's effects, or None if no CIB is available."""
+        """Return an async iterator of a proposed change's predicted effects, updated as the CIB changes.
+
+        Return None if no CIB is available.
+        """
         return None if self.view.shown.cib is None else _stream_previews(planned, self.view)
 
     async def _carry_out(self, action: Action, question: str) -> None:
@@ -429,7 +432,7 @@ class ClusterActions(MonitorBase):
 
 
 async def _stream_previews(planned: PlannedChange, view: ClusterView) -> PreviewStream:
-    """Yield a description of the change's effects, and a new one whenever the CIB changes."""
+    """Yield the predicted effects of a proposed cluster change, and yield them again after each CIB update."""
     known: object = None
     while True:
         cib, began = view.shown.cib, time.monotonic()

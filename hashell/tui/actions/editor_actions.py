@@ -1,4 +1,4 @@
-"""Key actions that open the configuration editor, and the lifecycle of its drafts."""
+"""Key handlers that open the configuration editor, and that save and restore its uncommitted changes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class EditorActions(ViewActions):
         self.exit()
 
     def look_for_draft(self, view: ClusterView) -> None:
-        """Check once for a draft saved by an earlier session, so that the header can show it."""
+        """Check once for uncommitted configuration changes saved by an earlier session, to flag them in the header."""
         cib, source = view.live.cib, view.watched.source
         if view in self._looked or cib is None or source is None or self.read_only or self.restricted:
             return
@@ -163,8 +163,8 @@ class EditorActions(ViewActions):
 def _connection(view: ClusterView, usual: Source) -> Connection:
     """Return the configuration editor's connection to the monitored cluster.
 
-    While the monitor has fallen back to read-only SSH, it targets the original node (`usual`), so that the user sees
-    that node's error.
+    If the monitor has fallen back to read-only SSH, the editor still uses the original node, so that the user sees why
+    that node is unavailable.
     """
 
     def place() -> Source:

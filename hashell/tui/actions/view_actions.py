@@ -83,7 +83,10 @@ class ViewActions(ClusterActions):
         self.ask_and_run(command)
 
     def _details_loader(self, view: ClusterView, row: Row, node: str, tab: str) -> Callable[[], DetailReport]:
-        """Return a function that computes a row's details from the current state. `node` is the selected column."""
+        """Return a function that builds the details page for a table row from the displayed cluster state.
+
+        `node` is the node in the selected column.
+        """
         shot, replay = view.shown, view.watched.replay
         operator = view.watched.operator if view.is_present else None
         of_all = tab == "board" and is_all_nodes_row(row, node)
@@ -112,7 +115,10 @@ class ViewActions(ClusterActions):
         return tell
 
     def _cursor_context(self) -> tuple[object, ...]:
-        """Return the current screen and cursor position, so that a late result does not steal the focus elsewhere."""
+        """Return the current screen, cluster, tab and row, for detecting whether the user has navigated away.
+
+        This keeps a slow background result from stealing the focus.
+        """
         row = self.under_cursor()
         return self.screen, self.current, self.tab, row.key if row is not None else ""
 

@@ -38,5 +38,5 @@ def allows_prefix(text: str) -> bool:
 
 
 def refusal(subject: str) -> str:
-    """Return the message for a refused command or action."""
+    """Return the error message for a command or action that is not allowed in a browser session."""
     return f"{subject} is not allowed in the browser: use a terminal, or start the server with --allow-shell"

@@ -145,7 +145,7 @@ class ClusterChangeExecutor:
 
 
 async def _move(cluster: Cluster, action: Action, edit: Callable[[Cib], object], tell: ProgressCallback) -> bool:
-    """Move a running resource. Return whether a constraint remains that can be undone."""
+    """Move a running resource, and return whether the move left a location constraint that the user can undo."""
     move = Move(cluster, action.subject, edit, action.argument)
     try:
         await move.begin()

@@ -123,7 +123,7 @@ async def predict_lockout(leaves: CibPrediction, cib: Element | None, source: So
 
 
 def _changed_address_parameter(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
-    """Return the parameter that held the given IP address when the resource started but was edited since.
+    """Return the resource parameter that was changed from the given IP address since the last start.
 
     Return "" if there is none. The CIB holds only a digest of the start parameters, so the old value is verified by
     recomputing the digest.

@@ -149,7 +149,10 @@ def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[st
 def forecast_command(
     command: str, meant: CommandTraits, cib: _Element, silent: Silent = (), ring: RingView | None = None
 ) -> list[str]:
-    """Describe the effects of a hashell command. Only CIB-only commands get a dry run. Raises HashellError."""
+    """Predict and describe a hashell command's effects on the cluster. Raises HashellError.
+
+    The command is dry-run only if it changes nothing but the CIB.
+    """
     match meant.name, meant.arguments:
         case "cluster stop", ("--all",):
             return ["all nodes stop, and every service with them"]

@@ -48,7 +48,7 @@ _PROMPTS: Mapping[str, tuple[str, str]] = {
 def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
     """Return the confirmation question for a cluster action, and a one-line note on its effect.
 
-    `called` gives the key or command by which the text refers to other actions.
+    `called` maps related actions to the shortcut or command to mention for them.
     """
     known = _PROMPTS.get(f"{action.verb} {action.argument}") or _PROMPTS[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}

@@ -25,7 +25,10 @@ class InstalledAgents(Protocol):
 
 
 def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
-    """Return (agent catalogue, names of this host's agents, whether the catalogue is complete) for a draft."""
+    """Return the agents available to a draft configuration.
+
+    The result is (agent catalogue, names of this host's agents, whether the catalogue is complete).
+    """
     return draft.agents, draft.agents.names_here(), draft.agents.are_all()
 
 

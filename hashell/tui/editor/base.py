@@ -152,7 +152,7 @@ class StudioBase(Screen[None]):
         )
 
     def came(self) -> None:
-        """Redraw after a change of the draft, and start its validation and preview."""
+        """Redraw the editor after the draft configuration changed, then validate it and preview its effects."""
         if self.can_edit:
             self.view.drafted = self.desk.picture.changed
         self.draw()
@@ -160,7 +160,7 @@ class StudioBase(Screen[None]):
             self.run_worker(self._check(), group="check", exclusive=True)
 
     async def _check(self) -> None:
-        """Validate the draft and preview its effects."""
+        """Validate the draft configuration and preview its effects on the cluster."""
         mark = self._typed = object()
         if not self.desk.picture.changed:
             self.findings = ()
@@ -173,7 +173,10 @@ class StudioBase(Screen[None]):
             self.draw_findings_and_preview()
 
     async def look_ahead(self, text: str) -> None:
-        """Validate and preview the statement being typed. The editor widget reports syntax errors itself."""
+        """Validate the crm statement being typed and preview its effects on the cluster.
+
+        The editor widget reports syntax errors itself.
+        """
         mark, edited, written = object(), self.edited, self.written.root
         self._typed = mark
         await asyncio.sleep(_PAUSE_SECONDS)  # the next key cancels this
@@ -189,7 +192,7 @@ class StudioBase(Screen[None]):
             await self._request_preview(root)
 
     async def clear_preview(self) -> None:
-        """Clear the preview, because the input is no longer a complete statement."""
+        """Clear the preview of cluster actions when the user's input is no longer a complete crm statement."""
         self._typed = object()
         await self._request_preview(None)
 
@@ -216,7 +219,7 @@ class StudioBase(Screen[None]):
             self.draw_findings_and_preview()
 
     async def follow(self) -> None:
-        """Merge the cluster's latest CIB into the draft."""
+        """Merge the cluster's latest CIB into the draft configuration, and redraw the editor."""
         cib = self.view.live.cib
         if cib is not None and cib is not self._followed and self.can_edit:
             self._followed = cib
@@ -227,7 +230,7 @@ class StudioBase(Screen[None]):
         self.write("header", self._header())
 
     def _handle_cache_update(self, asked: bool) -> None:
-        """Refresh the highlighting when requested agent data arrives. Called from the cache's thread."""
+        """Refresh syntax highlighting when requested agent metadata arrives. Called from a background thread."""
         if asked and self.is_running:
             self.app.call_from_thread(self._recolour)
 
@@ -300,7 +303,7 @@ class StudioBase(Screen[None]):
         return footer_text(self.styles_by_word, shown, "screen", self.app.size)
 
     def draw_findings_and_preview(self) -> None:
-        """Draw the validation findings and the preview line below the tree."""
+        """Draw the draft's validation errors and predicted cluster actions below the configuration tree."""
         styles = self.styles_by_word
         lines = finding_lines(self.findings, self.app.size.width - 2)
         wrong = Text("\n", no_wrap=True, overflow="ellipsis").join(

@@ -194,5 +194,5 @@ class RuleActions(StudioBase):
 
 
 def _copy(draft: Draft) -> Configuration:
-    """Return a snapshot of the draft that an editor can use from another thread."""
+    """Return a snapshot of the draft configuration that an editor widget can use from another thread."""
     return Configuration(draft.config.root, draft.agents, CrmParser())

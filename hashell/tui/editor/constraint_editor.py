@@ -48,14 +48,14 @@ class Slots(Static, can_focus=True):
             self.step, self.to = step, to
 
     class Chose(Message):
-        """Posted to move up or down in the list of choices."""
+        """Posted to move up or down in the list of values offered for a constraint field."""
 
         def __init__(self, step: int) -> None:
             super().__init__()
             self.step = step
 
     class Typed(Message):
-        """Posted for a typed character, or with '' for Backspace."""
+        """Posted when the user types a character in the constraint editor; '' stands for Backspace."""
 
         def __init__(self, letter: str) -> None:
             super().__init__()
@@ -165,7 +165,7 @@ class RuleView(Editor):
         self._draw()
 
     def _marks(self) -> list[str]:
-        """Return the resources entered in the constraint's current field if there are several, else []."""
+        """Return the resource ids in the constraint editor's current field, or [] unless it holds two or more."""
         words = self.sentence.values.get(self.slot, "").split()
         several = self._takes_several and len(words) > 1
         return [word for word in words if word not in "{}"] if several else []
@@ -176,7 +176,7 @@ class RuleView(Editor):
         return self.typed is not None or self.marked != self._marks()
 
     def _update_choices(self) -> None:
-        """List the choices that match the typed text."""
+        """List the values for the constraint editor's current field that match the typed text."""
         choices = self.query_one(OptionList)
         field, value = self.field, self.sentence.values.get(self.slot, "")
         wanted = (self.typed or "").lower()
@@ -190,9 +190,10 @@ class RuleView(Editor):
         choices.highlighted = self._default_choice(field, value)
 
     def _default_choice(self, field: Field | None, value: str) -> int | None:
-        """Return the index of the choice to preselect: the slot's value, or the first match for the typed text.
+        """Return the index of the entry to preselect in a constraint field's list of values, or None.
 
-        Nothing is preselected after a name has been erased.
+        This is the field's current value, or the first match for the typed text. Nothing is preselected after a name
+        has been erased.
         """
         is_choice = field is not None and field.kind == "choice"
         if self.typed == "" and not is_choice:
@@ -278,7 +279,10 @@ class RuleView(Editor):
             self._move_to_slot(next(iter(after or empty), self._next()))
 
     def _next(self) -> int:
-        """Return the index of the constraint's next input field, skipping optional ones up to the accept button."""
+        """Return the index of the constraint editor field to focus next.
+
+        If only optional fields remain, this is the accept button.
+        """
         last = len(self.slots) - 1
         after = min(self._place + 1, last)
         return last if MORE in (self.slot, self.slots[after]) else after

@@ -32,7 +32,7 @@ def _empty_configuration() -> Configuration:
 
 @dataclass(frozen=True)
 class DraftSnapshot:
-    """An immutable snapshot of the draft after its latest operation."""
+    """An immutable snapshot of the draft configuration after its latest edit."""
 
     entries: tuple[Entry, ...] = ()
     changed: int = 0
@@ -90,12 +90,12 @@ class DraftWorker:
         return result
 
     async def break_off(self) -> None:
-        """Interrupt an operation that is waiting for a node. It fails as if the connection were lost."""
+        """Interrupt a draft operation that is waiting for a node's reply, so that it fails as if disconnected."""
         if self._draft is not None:
             await asyncio.to_thread(self._draft.break_off)
 
     async def follow(self, cib: etree._Element) -> None:
-        """Merge a newer CIB into the draft. The caller must not modify `cib` afterwards."""
+        """Merge a newer CIB into the draft configuration. The caller must not modify the CIB afterwards."""
         self._current = cib
         await self.settle({})
 
@@ -117,7 +117,7 @@ class DraftWorker:
         self.overlaps = await self.do(work)
 
     def take_resumed(self) -> str | None:
-        """Return, only once, the notification that a saved draft was resumed; otherwise None."""
+        """Return and clear the pending notification that a saved draft configuration was restored, or None."""
         found, self._resumed = self._resumed, None
         if found is None:
             return None
@@ -133,7 +133,7 @@ class DraftWorker:
 
     @property
     def trouble(self) -> str:
-        """A short warning about merge conflicts, or ''."""
+        """A warning that names the edited objects that another user has also changed, or '' if there are none."""
         names = ", ".join(overlap.name for overlap in self.overlaps)
         return f"another user has also changed {names}: ^S shows both" if names else ""
 
@@ -161,12 +161,12 @@ class DraftWorker:
         return DraftSnapshot(tuple(outline(original, config, marks)), len(marks), still, original)
 
     async def keep(self) -> None:
-        """Save the draft for the next session. Raises HashellError."""
+        """Save the uncommitted configuration changes for the next session. Raises HashellError."""
         await self.do(Draft.keep)
         self._lasting = False  # do not save it again on close
 
     def close(self) -> None:
-        """Stop the thread after its queued operations."""
+        """Stop the draft's worker thread once its queued operations have finished."""
         if self._draft is not None and not self._closed:
             self._pool.submit(self._end, self._draft)
         self._closed = True

@@ -56,14 +56,14 @@ class FencingPage(Vertical):
     ]
 
     class Wanted(Message):
-        """Posted when the user wants to add a device for a node."""
+        """Posted when the user wants to add a fence device for a node."""
 
         def __init__(self, node: str) -> None:
             super().__init__()
             self.node = node
 
     class Chosen(Message):
-        """Posted when the user opens a device for editing."""
+        """Posted when the user opens a fence device for editing."""
 
         def __init__(self, subject: str) -> None:
             super().__init__()
@@ -95,7 +95,7 @@ class FencingPage(Vertical):
         return self.query_one(Grid)
 
     def show(self, cib: etree._Element) -> None:
-        """Redraw the page for a new CIB."""
+        """Redraw the table of fence devices from a new CIB."""
         self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), find_fencing_gaps(cib)
         self._listed = fencing_of_nodes(cib, switched_off=True)
         self._stopped = {device.id for device in find_fence_devices(CibQuery(cib)) if device.stopped}
@@ -145,7 +145,7 @@ class FencingPage(Vertical):
         return "there is no such device" if device.missing else ""
 
     def _result(self, device: str, node: str) -> tuple[str, str]:
-        """Return the cell for the latest test result or, without one, the result of the device's monitor operation."""
+        """Return (text, style) for a fence device's latest test result or, if untested, its monitor result."""
         if (device, node) in self._tests:
             test = self._tests[device, node]
             return ("testing …", "mark") if test is None else (test.text, "ok" if test.good else "bad")
@@ -160,7 +160,7 @@ class FencingPage(Vertical):
     # -- actions ------------------------------------------------------------------------------------------------
 
     def action_test(self) -> None:
-        """Test the selected device for its node."""
+        """Test the fence device in the selected row for that row's node."""
         row = self.grid.row
         if row is not None and row.subject:
             self._test([(row.subject, row.node)])

@@ -34,7 +34,7 @@ class FileBox(ModalScreen[str]):
     BINDINGS = [Binding("escape", "cancel", "Cancel")]
 
     def __init__(self, question: str, proposed: str, key: str) -> None:
-        """Create the prompt. `key` labels the Enter key, such as Save or Load."""
+        """Create the file name dialog. `key` is the label for the Enter key, such as Save or Load."""
         super().__init__()
         self._question, self._proposed, self._key = question, proposed, key
 

@@ -197,7 +197,7 @@ class FormView(Editor):
     def __init__(
         self, form: Form, given: Mapping[str, str] | None = None, typed: Mapping[str, str] | None = None
     ) -> None:
-        """Create the view. `given` holds initial values, and `typed` values that count as the user's edits."""
+        """Create the form widget with initial field values (`given`) and any earlier user input (`typed`)."""
         super().__init__()
         self.form, self._given = form, {**form.values, **(given or {})}
         self._typed = dict(typed or {})
@@ -212,7 +212,7 @@ class FormView(Editor):
 
     @property
     def values(self) -> dict[str, str]:
-        """The current values, read from the widgets because change messages may still be queued."""
+        """The form's current field values, read from the widgets because change messages may still be queued."""
         known = {**self._given, **self._typed}
         shown = {each.field.key: each.value for each in self.query(FieldInput)}
         return known | {key: value for key, value in shown.items() if value != known.get(key, "")}
@@ -339,7 +339,7 @@ class FormView(Editor):
             return None
 
     def action_walk(self, step: int) -> None:
-        """Move the focus by `step` lines."""
+        """Move the focus up or down in the form by the given number of lines."""
         lines: list[Widget] = list(self.query("FieldInput, Fold"))
         focused = self.screen.focused
         if focused in lines:

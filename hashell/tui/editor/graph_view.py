@@ -60,7 +60,7 @@ class GraphCanvas(ScrollView, can_focus=True):
     # -- data ---------------------------------------------------------------------------------------------------
 
     def show(self, configuration: etree._Element) -> None:
-        """Draw a new configuration, keeping the same object selected."""
+        """Draw the constraint graph for a new configuration, keeping the same object selected."""
         self._configuration = configuration
         self._draw()
 
@@ -110,7 +110,10 @@ class GraphCanvas(ScrollView, can_focus=True):
         return sorted(found, key=lambda t: (t.left if side < 0 else t.right).y)
 
     def action_along(self, side: int) -> None:
-        """Move sideways: onto an edge, from an edge to its end, or to the nearest box if there is no edge."""
+        """Move the selection left or right in the constraint graph.
+
+        It moves onto an edge, from an edge to its end, or to the nearest box if there is no edge.
+        """
         if self.track is not None:
             self.spot, self.track = (self.track.left if side < 0 else self.track.right), None
         elif tracks := self._edges_on_side(side):
@@ -120,7 +123,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         self._follow()
 
     def _nearest_item(self, side: int) -> GraphItem | None:
-        """Return the nearest item of another box on the left (-1) or right (1)."""
+        """Return the nearest selectable item in another box of the graph, to the left (-1) or right (1)."""
         here = self.spot
         if here is None:
             return None
@@ -128,7 +131,10 @@ class GraphCanvas(ScrollView, can_focus=True):
         return min(found, key=lambda s: (abs(s.y - here.y) * 3 + abs(s.x - here.x), s.y), default=None)
 
     def action_next(self, step: int) -> None:
-        """Move up or down: to the next constraint if an edge is selected, otherwise to the nearest item."""
+        """Move the selection up or down in the constraint graph.
+
+        It moves to the next constraint if an edge is selected, otherwise to the nearest item.
+        """
         if self.track is not None:
             side = -1 if self.spot is self.track.right else 1
             rules = [(track, number) for track in self._edges_on_side(side) for number in range(len(track.links))]

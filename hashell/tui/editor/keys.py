@@ -61,9 +61,9 @@ _KEY_HINTS = {
 
 
 def with_editor_keys(text: str, *, reviewed: bool = False) -> str:
-    """Replace the shell commands suggested in a message with the configuration editor's equivalent keys.
+    """Replace the shell commands suggested in a message with the configuration editor's keyboard shortcuts.
 
-    With `reviewed`, the review screen's key for a forced commit is used too.
+    Set `reviewed` on the review screen, where `configure commit force` has a shortcut too.
     """
     ways = {**_KEY_HINTS, "configure commit force": "y"} if reviewed else _KEY_HINTS
     return translate_commands(text, lambda command: find_key_hint(command, ways) or f"`{command}`")

@@ -1,4 +1,4 @@
-"""The base class of the form, sentence and text editors in the right pane."""
+"""The base class of the widgets that edit one configuration object as a form, a sentence or crm text."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Editor(Vertical):
             self.statement, self.faults = statement, faults
 
     class Done(Message):
-        """Posted when the user accepts `statement`."""
+        """Posted when the user finishes editing an object. It carries the resulting crm statement."""
 
         def __init__(self, statement: str) -> None:
             super().__init__()
@@ -54,7 +54,7 @@ class Editor(Vertical):
 
     @property
     def is_typed(self) -> bool:
-        """Whether cancelling would lose input."""
+        """Whether the editor holds user input that would be lost if it were cancelled."""
         raise NotImplementedError
 
     def again(self) -> Editor:

@@ -56,7 +56,7 @@ def _describe_node_resources(node: NodeView, views: Sequence[ResourceView], unse
 
 
 def _states(views: Sequence[ResourceView]) -> Iterator[str]:
-    """Yield the nodes of these resources grouped by state, then the resources that are not running."""
+    """Yield status lines for the given resources: one per state with its nodes, then one for inactive ones."""
     places: dict[str, dict[str, bool]] = {}
     leaves = [view for view in views if view.kind == "primitive"]
     for view in leaves:

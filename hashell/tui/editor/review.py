@@ -116,7 +116,7 @@ class Review(ConfirmationMixin, Screen[None]):
         self.run_worker(self._keep_preview_current(), group="look")
 
     async def _keep_preview_current(self) -> None:
-        """Keep the preview current until the draft is committed, prompting to resolve any conflicts."""
+        """Keep the draft's predicted effects up to date until it is committed, prompting to resolve any conflicts."""
         while not self._committed:
             if not self._busy and self._desk.overlaps and not await self._resolve_conflicts():
                 self.dismiss()
@@ -140,7 +140,7 @@ class Review(ConfirmationMixin, Screen[None]):
         return True
 
     async def _look(self) -> None:
-        """Validate the draft, simulate it and display the review."""
+        """Validate and simulate the draft configuration, then display its effects, errors and diff."""
         if self._forecast is None and not self._news:
             self._show_status(_PREDICTING)
         findings, lines = await self._desk.do(lambda draft: (draft.findings(), draft.difference()))
@@ -171,14 +171,14 @@ class Review(ConfirmationMixin, Screen[None]):
         self._forecast = known
 
     def _is_shown(self, draft: etree._Element | None) -> bool:
-        """Return whether `draft` has the same configuration as the current draft, ignoring status."""
+        """Return whether the given CIB still matches the draft configuration, ignoring the status section."""
         now = self._desk.picture.config.root
         return now is draft or (
             draft is not None and are_elements_equal(draft.find("configuration"), now.find("configuration"))
         )
 
     def _invalidate_preview(self, news: str = "") -> None:
-        """Invalidate the preview, which blocks commits until it has been recomputed."""
+        """Mark the draft's predicted effects as outdated, which blocks commits until they are recomputed."""
         self._seen = self._forecast = None
         self._news = news
         self._show_status(_PREVIEW_PENDING, "warn")
@@ -196,7 +196,7 @@ class Review(ConfirmationMixin, Screen[None]):
             heading.tell(title)
 
     def _set_key_hints(self, keys: str) -> None:
-        """Replace the key hints."""
+        """Replace the keyboard shortcuts listed on the review screen."""
         for line in self.query(KeyLine):
             line.tell(keys)
 
@@ -469,7 +469,7 @@ class Review(ConfirmationMixin, Screen[None]):
             self.notify(TOO_LATE, severity="warning")
 
     async def _disarm_rollback(self) -> None:
-        """Disarm the rollback of a failed commit. One that has already started runs to completion."""
+        """Cancel the automatic rollback after a commit has failed. A rollback already in progress completes."""
         if self._back is not None and await self._back.keep():
             self._back = None
             self._set_key_hints(self._keys)

@@ -45,9 +45,10 @@ def review_text(
     cut: str = "",
     later: str = "",
 ) -> Text:
-    """Render the review of a draft against the committed CIB `before`. `alone` means the partition has no quorum.
+    """Render the pre-commit review of a draft configuration: its predicted effects, errors and diff.
 
-    `cut` warns of losing the user's connection, and `later` of effects deferred by maintenance mode.
+    `before` is the committed CIB. Warnings come first: no quorum (`alone`), loss of the user's connection (`cut`), and
+    effects deferred by maintenance mode (`later`).
     """
     text, unstartable = Text(), find_unstartable(findings, draft)
     if alone:

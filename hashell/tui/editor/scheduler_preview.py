@@ -23,14 +23,14 @@ _NO_RESULT = "the scheduler exited without a result"
 
 
 class SimulationProcess:
-    """A client of the simulation process, which is started on first use."""
+    """A client of the child process that runs scheduler simulations. The process starts on first use."""
 
     def __init__(self) -> None:
         self._process: asyncio.subprocess.Process | None = None
         self._before: tuple[etree._Element, tuple[int, ...], Forecast] | None = None  # cached baseline forecast
 
     async def begin(self) -> None:
-        """Start the process unless it is running."""
+        """Start the child process that runs scheduler simulations, unless it is already running."""
         if self._process is None:
             self._process = await _spawn_process()
 
@@ -108,11 +108,11 @@ class Forecaster:
             self._asked.set()
 
     def known(self, cib: etree._Element) -> Forecast | None:
-        """Return the cached forecast if it is for this CIB, else None."""
+        """Return the cached prediction of cluster actions if it was computed for this CIB, else None."""
         return self._known[1] if self._known is not None and self._known[0] is cib else None
 
     async def run(self) -> None:
-        """Serve requests until cancelled."""
+        """Compute the requested scheduler previews until the task is cancelled."""
         try:
             await self._engine.begin()
             while True:

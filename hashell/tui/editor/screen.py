@@ -43,7 +43,7 @@ _ALL = "*"  # the choice to delete a container with its members
 
 @dataclass(frozen=True)
 class CancelledEdit:
-    """A cancelled editor with its input and base draft, kept so that undo can reopen it."""
+    """The saved state of an edit that the user cancelled, kept so that undo can restore the input."""
 
     editor: Editor
     about: str
@@ -113,9 +113,10 @@ class Studio(RuleActions):
     # -- editing ------------------------------------------------------------------------------------------------
 
     async def open_editor(self, editor: Editor, about: str, title: str, written: Configuration | None = None) -> None:
-        """Show an editor in the right pane for the object `about` ('' for a new one).
+        """Show an editor widget for a configuration object in the right pane.
 
-        `written` is the draft on which its content is based, by default the current one.
+        `about` is the object's id, or '' for a new one. `written` is the draft configuration on which the content is
+        based, by default the current one.
         """
         self.written = written or self.desk.picture.config
         await self.close_editor()
@@ -249,7 +250,7 @@ class Studio(RuleActions):
             self.notify("edit cancelled; ^Z restores what you typed")
 
     async def _reopen_editor(self, left: CancelledEdit) -> None:
-        """Reopen a cancelled editor."""
+        """Reopen the editor that the user cancelled, with its input restored."""
         await self.open_editor(left.editor, left.about, left.title, left.written)
 
     def on_editor_explained(self, event: Editor.Explained) -> None:
@@ -336,7 +337,7 @@ class Studio(RuleActions):
             self._select_neighbour(entries, here)
 
     async def action_review(self) -> None:
-        """Open the review, first applying any open editor so that visible input is not left out of the commit."""
+        """Open the pre-commit review screen, first applying any edit in progress so that the commit includes it."""
         if self.editor is not None:
             text = self.editor.whole()
             if text is None or not await self._put(text):

@@ -147,7 +147,7 @@ class TextView(Editor):
             self._look()
 
     def _look(self) -> None:
-        """Update the highlighting, the completions and the error line."""
+        """Analyse the typed crm statement, and update its highlighting, completions and error message."""
         area = self.area
         spans = statement_spans(area.text, self._others)
         area.mark(spans)

@@ -47,7 +47,7 @@ class ConfigurationTree(Grid):
 
     @property
     def section(self) -> str:
-        """The section that contains the cursor."""
+        """The section of the configuration tree that contains the cursor."""
         return self.row.subject if self.row is not None else SECTIONS[0]
 
     def _draw(self) -> None:

@@ -51,7 +51,7 @@ class HistoryFilter:
         ]
 
     def with_item(self, value: str) -> HistoryFilter:
-        """Return a copy of the filter with the selected pick-list item applied."""
+        """Return a copy of this history filter that applies the criterion the user chose from the list."""
         what, _, word = value.partition(" ")
         match what:
             case "logs":

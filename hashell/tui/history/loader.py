@@ -23,7 +23,10 @@ _LONGEST = 1 << 27
 
 
 def history_location(watched: MonitorTarget, members: Sequence[str]) -> tuple[str, list[str]]:
-    """Return the type and location of a cluster's history, for the child process. `members` are its node names."""
+    """Return (source type, location) to tell the history loader process where to read a cluster's history.
+
+    `members` are the cluster's node names.
+    """
     source = watched.source
     if isinstance(source, FileSource):
         return "file", [str(source.path)]
@@ -50,7 +53,7 @@ class HistoryLoader:
         return [moment for part in self._parts.values() for moment in part.values()]
 
     async def run(self, kind: str, what: Sequence[str], start: float) -> None:
-        """Load the history since `start`, and serve queries until cancelled."""
+        """Run the child process that loads cluster history since `start`, and handle its output until cancelled."""
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
             *python_command("hashell.status.timeline.service"),
@@ -105,7 +108,7 @@ class HistoryLoader:
         return await self._ask(question="explain", moment=asdict(moment), fencing=event)
 
     async def compare(self, ends: Sequence[dict[str, object]]) -> list[str]:
-        """Return the differences between two states, each given as a time (`when`) or as CIB XML (`cib`)."""
+        """Return the differences between two cluster states, each given as a time (`when`) or as CIB XML (`cib`)."""
         return await self._ask(question="compare", ends=ends)
 
     async def _ask(self, **question: object) -> list[str]:

@@ -43,7 +43,10 @@ _CALM, _REST = 0.2, 2.0
 
 @dataclass(frozen=True, eq=False)
 class DetailRequest:
-    """A request for details on the selected row and node column. `names` holds the row's subject and its children."""
+    """The table selection (row and node column) that the detail pane should describe.
+
+    `names` holds the row's cluster object and its children.
+    """
 
     shot: Snapshot
     row: Row
@@ -82,7 +85,7 @@ class DetailRequest:
 
     @property
     def is_of_all(self) -> bool:
-        """Whether the cursor is on the row of node states but on no particular node, so there are no details."""
+        """Whether the selection is the whole row of node states, so that there is no single node to describe."""
         return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
 
     def answer(self) -> list[str]:

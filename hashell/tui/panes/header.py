@@ -73,9 +73,9 @@ def draft_label(view: ClusterView) -> str:
 def heading_text(
     view: ClusterView, pieces: Sequence[HeaderItem], width: int, styles: Mapping[str, Style], *, draft: bool = True
 ) -> Text:
-    """Render a secondary screen's header: its own items, urgent cluster warnings and any uncommitted draft.
+    """Render a secondary screen's header, adding urgent cluster warnings and a label for uncommitted changes.
 
-    The warnings are inserted before the first item that is never dropped for lack of space (rank 0).
+    These are inserted before the first mandatory header item (rank 0).
     """
     cib = view.live.cib
     urgent = cluster_warnings(view.live.board) if cib is not None else []
@@ -155,7 +155,7 @@ def _status_items(view: ClusterView, age: float, now: float) -> tuple[list[Heade
 
 
 def _fit_line(pieces: Sequence[HeaderItem], width: int, styles: dict[str, Style]) -> Text:
-    """Render the items on one line, dropping the least important ones that do not fit."""
+    """Render header items on one line, dropping the least important ones that do not fit."""
     line = Text(_GAP).join(Text(p.text, styles.get(p.word, Style())) for p in _drop_overflow(pieces, width))
     line.truncate(max(width, 0), overflow="ellipsis")
     return line
@@ -172,7 +172,7 @@ def _drop_overflow(pieces: Sequence[HeaderItem], width: int) -> list[HeaderItem]
 
 
 def _wrap_items(pieces: Iterable[HeaderItem], width: int, styles: dict[str, Style]) -> list[Text]:
-    """Render all items, wrapping onto as many lines as needed."""
+    """Render all header items, wrapping onto as many lines as needed."""
     lines: list[Text] = []
     short = (piece for long in pieces for piece in _split_item(long, width))
     for piece in short:
@@ -187,7 +187,7 @@ def _wrap_items(pieces: Iterable[HeaderItem], width: int, styles: dict[str, Styl
 
 
 def _split_item(piece: HeaderItem, width: int) -> list[HeaderItem]:
-    """Split an item that is wider than a line, so that a remedy at its end is not cut off."""
+    """Split a header item that is wider than the screen, so that the advice at its end is not cut off."""
     if cell_len(piece.text) <= width:
         return [piece]
     return [HeaderItem(part, piece.word) for part in textwrap.wrap(piece.text, max(width, _MIN_WIDTH))]
@@ -203,10 +203,10 @@ def problems_text(
     coming: Mapping[str, Sequence[str]] | None = None,
     without: str = "no problems",
 ) -> Text:
-    """Render the most serious problems and notices in at most `most` lines, with a count of those omitted.
+    """Render the cluster's most serious problems and notices within a line limit, counting any omitted ones.
 
-    `called` formats suggested commands. If there are no findings, show `without` followed by `coming`, which maps
-    pending cluster actions to their resources.
+    If there are none, show the placeholder text (`without`) and the pending cluster actions with their resources
+    (`coming`). The `called` callback formats suggested commands.
     """
     if not findings:
         line = Text(without, style=styles.get("ok", Style()), no_wrap=True)
@@ -249,9 +249,9 @@ def cluster_summary_text(view: ClusterView, age: float, current: bool, styles: d
 def footer_text(
     styles: dict[str, Style], commands: Sequence[Command] = COMMANDS, of: str = "app", size: tuple[int, int] = (200, 1)
 ) -> Text:
-    """Render as many of the most important keys as fit, each clickable.
+    """Render the footer with as many of the most important keyboard shortcuts as fit, each clickable.
 
-    `of` is the action namespace, `app` or `screen`. `size` is the screen size in cells.
+    `of` is Textual's action namespace, `app` or `screen`. `size` is the screen size in cells.
     """
     shown = [command for command in commands if command.footer]
     most = 2 if size[1] >= _TWO_LINES else 1

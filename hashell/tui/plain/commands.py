@@ -1,4 +1,4 @@
-"""The commands of the plain monitor, and their translation into actions."""
+"""The commands of the monitor's screen reader mode, and their translation into cluster actions."""
 
 from __future__ import annotations
 

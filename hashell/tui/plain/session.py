@@ -1,4 +1,4 @@
-"""The interactive loop of the plain monitor, which prints cluster changes and runs typed commands."""
+"""The interactive loop of the monitor's screen reader mode: prints cluster changes and runs typed commands."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class PlainMonitor:
 
     @property
     def operator(self) -> ChangeExecutor | None:
-        """The executor for changes, or None in a read-only view."""
+        """The object that applies the user's changes to the cluster, or None in a read-only view."""
         return None if self._read_only else self.view.watched.operator
 
     def say(self, lines: Iterable[str]) -> None:
@@ -109,7 +109,7 @@ class PlainMonitor:
         return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
-        """Print the events and problem changes since the previous snapshot."""
+        """Store a new cluster status snapshot, and print the events and problem changes since the previous one."""
         view.came(shot)
         self._begun.set()
         findings = view.findings()
@@ -363,7 +363,7 @@ def _detail_lines(story: DetailReport) -> Iterator[str]:
 
 
 def run_plain_monitor(watched: list[MonitorTarget], *, read_only: bool) -> None:
-    """Run the plain monitor on stdin and stdout."""
+    """Run the monitor in screen reader mode (--plain) on stdin and stdout."""
 
     async def run() -> None:
         monitor = PlainMonitor(watched, partial(print, flush=True), read_only=read_only)

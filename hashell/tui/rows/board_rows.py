@@ -111,7 +111,10 @@ def board_rows(
 
 
 def _hidden_connections(resources: list[ResourceView]) -> set[str]:
-    """Return the ids of healthy remote connections to hide when there are many. The node row shows their state."""
+    """Return the ids of healthy remote node connection resources, if there are too many for the status table.
+
+    They can be hidden because the row of node states already shows their state.
+    """
     connections = [view for view in resources if view.depth == 0 and view.agent == _CONNECTION]
     if len(connections) <= _CONNECTIONS_SHOWN:
         return set()

@@ -40,7 +40,10 @@ def constraint_rows(cib: etree._Element | None) -> list[Row]:
 
 
 class _Tree:
-    """Builder for the tree rows. `below` maps each resource to its dependencies and its own constraints."""
+    """Builds the table rows that show each resource's constraints as a dependency tree.
+
+    `below` maps each resource to its dependencies and its own constraints.
+    """
 
     def __init__(self, sentences: Mapping[str, str]) -> None:
         self.rows: list[Row] = []

@@ -24,12 +24,12 @@ from hashell.tui.widgets.grid import Row
 
 
 def is_all_nodes_row(row: Row, node: str) -> bool:
-    """Return whether the selection covers all nodes instead of a single one."""
+    """Return whether the cursor is on the status table's row of node states, but not in any node's column."""
     return row.kind == "node" and not (node or row.subject)
 
 
 def failed_since_change(change: Change, name: str, board: Board) -> bool:
-    """Return whether `change` touched the resource and the resource has failed since."""
+    """Return whether a configuration change involved the named resource, and the resource has failed since."""
     failed = any(base_name(f.resource) == base_name(name) and f.when >= int(change.when) for f in board.failures)
     return failed and base_name(name) in re.split(r"[ ,]+", change.words())
 

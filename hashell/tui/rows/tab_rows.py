@@ -179,7 +179,7 @@ def _agent_row(times: AgentTimes) -> Row:
 
 
 def _sparkline(values: list[int], most: int = 16) -> str:
-    """Return a sparkline of the latest durations."""
+    """Return a sparkline of an operation's most recent durations."""
     shown = values[-most:]
     top = max(shown) or 1
     return "".join(_BARS[min(value * len(_BARS) // (top + 1), len(_BARS) - 1)] for value in shown)

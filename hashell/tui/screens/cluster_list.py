@@ -125,7 +125,7 @@ class ClusterList(Screen[int | None]):
         self.set_interval(_PAUSE, self.draw)
 
     def draw(self) -> None:
-        """Update the table and the summary line above it."""
+        """Redraw the table of clusters and the summary line above it."""
         known = zip(names_of(self._views), self._views, self._feeds, strict=True)
         rows = [cluster_row(number, name, view, feed.age) for number, (name, view, feed) in enumerate(known)]
         self.query_one(Grid).show(rows)

@@ -85,7 +85,7 @@ class PendingRollback:
         return _KEPT if self._guard.was_kept() else _NOT_BACK if self._guard.has_failed() else _BACK
 
     async def keep(self) -> bool:
-        """Confirm the change, and return whether the confirmation arrived in time."""
+        """Confirm a change to cancel its automatic rollback, and return whether the confirmation arrived in time."""
         async with self._asking:
             self._stays = self._stays or await asyncio.to_thread(self._guard.keep)
         return self._stays

@@ -66,7 +66,7 @@ class StoryView(ModalScreen[str]):
             self.run_worker(self._follow(self._anew), group="story")
 
     def request_refresh(self) -> None:
-        """Request an update because the cluster has changed."""
+        """Request a refresh of the details page because the cluster state has changed."""
         self._changed.set()
 
     async def _follow(self, anew: Callable[[], Callable[[], DetailReport]]) -> None:
@@ -83,7 +83,7 @@ class StoryView(ModalScreen[str]):
             await asyncio.sleep(max((time.process_time() - began) * _REST, _LEAST))
 
     def _update_suggestions(self) -> None:
-        """Update the suggested commands. The cursor stays on its command, or is cleared if that is gone."""
+        """Refresh the details page's list of suggested commands, keeping the selected one if it is still listed."""
         commands, options = self.story.commands, self.query_one(OptionList)
         shown = [str(option.prompt) for option in options.options]
         if commands != shown:

@@ -67,7 +67,7 @@ class Help(ModalScreen[None]):
     BINDINGS = [Binding("escape,q,question_mark,enter", "close", "Close")]
 
     def __init__(self, title: str, lines: Sequence[str], note: str = "") -> None:
-        """Create the page from `lines`, in which blank lines separate the groups."""
+        """Create the help page from lines of text, in which blank lines separate the groups of keys."""
         super().__init__()
         self._title, self._lines, self._note = title, lines, note
 

@@ -22,7 +22,10 @@ class CommandCompletions:
     """A cache of next-word completions by command prefix, filled on demand by a child process."""
 
     def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
-        """Create the cache. `source` is None if commands cannot run; `restricted` completes only allowed commands."""
+        """Create an empty cache of command completions.
+
+        `source` is the cluster, or None if commands cannot run. With `restricted`, only allowed commands are completed.
+        """
         self._restricted = restricted
         self._source = source
         self._asked: set[str] = set()

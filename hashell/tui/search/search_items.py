@@ -58,7 +58,10 @@ def draft_items(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
 
 
 def action_items(drawing: bool, can_change: bool) -> list[Item]:
-    """Return search items for key actions, the current screen's first. Changes are included only with `can_change`."""
+    """Return the search dialog's entries for keyboard actions, those of the current screen first.
+
+    Actions that make changes are included only with `can_change`.
+    """
     tabs_last = sorted(COMMANDS, key=lambda c: c.action.startswith("tab("))
     board = [
         (f"key {c.action}", f"{c.title} ({c.label})", c.help)

@@ -99,7 +99,7 @@ class Feed:
         return time.monotonic() - self._last_good if self._last_good else 0.0
 
     def request_refresh(self) -> None:
-        """Request a new snapshot."""
+        """Request a new snapshot of the cluster status."""
         self._changed.set()
 
     async def catch_up(self) -> None:
@@ -114,7 +114,7 @@ class Feed:
                     await self._came.wait()
 
     async def run(self) -> None:
-        """Deliver snapshots until cancelled, reconnecting as needed."""
+        """Deliver cluster status snapshots until cancelled, reconnecting as needed."""
         while True:
             source, self._next = self._next, None
             if source is None:

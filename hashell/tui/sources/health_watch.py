@@ -32,7 +32,7 @@ class HealthWatch:
         self._problems: list[Problem] = []
 
     def add_to(self, board: Board) -> Board:
-        """Return the cluster status with the latest failed or inconclusive health checks added as risks."""
+        """Return the cluster status, extended with the latest failed or inconclusive health checks."""
         return replace(board, risks=(*board.risks, *self._problems)) if self._problems else board
 
     async def run(self) -> None:
@@ -43,7 +43,7 @@ class HealthWatch:
             await asyncio.sleep(_INTERVAL)
 
     async def refresh(self) -> None:
-        """Run the checks once, and call back if the result has changed."""
+        """Run the cluster health checks once, and invoke the callback if the result has changed."""
         try:
             checks = [Check.from_dict(fields) for fields in json.loads(await self._read_output())["checks"]]
         except (OSError, ValueError, KeyError):

@@ -47,7 +47,7 @@ _EARLY = 0.5
 
 
 class SshSnapshotSource:
-    """A snapshot source that reads frames from one ssh process."""
+    """A source of cluster status snapshots that reads them from another host through an ssh process."""
 
     def __init__(self, host: str, process: asyncio.subprocess.Process) -> None:
         self._host, self._process = host, process
@@ -93,7 +93,7 @@ class SshSnapshotSource:
         self._complaint.cancel()
 
     async def _more(self) -> bool:
-        """Read and process the next chunk of frames. Return False at the end of the stream."""
+        """Read and process the next chunk of the status stream from ssh. Return False at the end of the stream."""
         assert self._process.stdout is not None
         data = await self._process.stdout.read(_READ_BYTES)
         if data:

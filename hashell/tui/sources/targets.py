@@ -224,10 +224,10 @@ def _no_others(_members: Sequence[str]) -> Sequence[MonitorTarget]:
 
 @dataclass(frozen=True)
 class MonitorTarget:
-    """A monitored cluster: how to connect, the executor for changes (None if read-only), and its saved inputs.
+    """A monitored cluster, with the means to connect to it, change it and replay its past states.
 
-    Given the member names, `others` returns the same cluster through its other nodes, and `hosts` returns the SSH
-    destinations from which to fetch its history.
+    `operator` is None if it is read-only. Given the member names, `others` returns the same cluster through its other
+    nodes, and `hosts` returns the SSH destinations from which to fetch its history.
     """
 
     name: str

@@ -72,7 +72,7 @@ class Grid(ScrollView, can_focus=True):
     # -- data ---------------------------------------------------------------------------------------------------
 
     def show(self, rows: list[Row], columns: tuple[str, ...] | None = None, hides: str = "") -> None:
-        """Replace the rows. `hides` describes the active filter, and is shown if no row matches."""
+        """Replace the table's rows. `hides` describes the active filter, and is shown if no row matches."""
         if hides != self._hides:
             self._hides = hides
             self.refresh()
@@ -145,7 +145,10 @@ class Grid(ScrollView, can_focus=True):
 
     @property
     def _first(self) -> int:
-        """The width of the first column, capped in cell mode so that a long name does not crowd out the others."""
+        """The display width of the table's first column.
+
+        In tables with a per-cell cursor it is capped, so that a long name does not crowd out the other columns.
+        """
         width, room = self._widths[0], self.size.width
         is_whole = sum(self._widths) + 2 * len(self._widths) <= room
         return width if is_whole or not self._cells else min(width, max(room // _SHARE, _NAMES))

@@ -44,7 +44,7 @@ def _simulated_status(session: Session) -> TrialStatus:
 
 
 def with_trial_status(session: Session, cib: Element) -> Element:
-    """Return the CIB with the status that this session loaded or changed, if any."""
+    """Return the CIB with the session's simulated status section, if the user loaded or edited one."""
     trial = session.trial
     return trial.apply_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
 
@@ -62,7 +62,10 @@ def load(session: Session, words: list[str]) -> None:
 
 
 def save(session: Session, words: list[str]) -> None:
-    """Save the status. In an existing CIB file only the status is replaced; a new file also gets the configuration."""
+    """Save the simulated CIB status section to a file.
+
+    In an existing CIB file only the status is replaced; a new file also gets the configuration.
+    """
     trial = _simulated_status(session)
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
@@ -87,7 +90,7 @@ def save(session: Session, words: list[str]) -> None:
 
 
 def origin(session: Session, words: list[str]) -> None:
-    """Print where the status came from, without contacting the cluster."""
+    """Print the source of the simulated CIB status section, without contacting the cluster."""
     session.out(session.trial.origin if session.trial is not None else session.cib_name())
 
 
@@ -161,7 +164,10 @@ def ticket(session: Session, words: list[str]) -> None:
 
 
 def op(session: Session, words: list[str]) -> None:
-    """Inject a result: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order."""
+    """Inject a resource operation result into the simulated cluster status.
+
+    Usage: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order.
+    """
     from hashell.model.values.durations import milliseconds
     from hashell.status.simulation.events import parse_injection
 

@@ -59,7 +59,7 @@ def shadow_names(session: Session) -> list[str]:
 
 
 def _source(session: Session) -> Source:
-    """Return the session's cluster, ignoring -c and CIB_shadow."""
+    """Return the location of the cluster's CIB, ignoring any shadow CIB selected by -c or CIB_shadow."""
     return find_source(session.base_environ())
 
 
@@ -181,7 +181,7 @@ def use(session: Session, words: list[str]) -> None:
 
 
 def _replace_status(cib: etree._Element, origin: etree._Element) -> etree._Element:
-    """Replace the status section of `cib` with that of `origin`, and return `cib`."""
+    """Replace a CIB's status section with that of another CIB, and return the modified CIB."""
     old, state = cib.find("status"), origin.find("status")
     if old is not None and state is not None:
         cib.replace(old, state)
@@ -250,7 +250,10 @@ async def _find_running_deleted(session: Session, path: Path) -> list[str]:
 
 
 def _build_replacement(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
-    """Return an edit that replaces a CIB's configuration with that of `wanted`. Raises HashellError if it has none."""
+    """Return a function that replaces a CIB's configuration with that of a shadow CIB.
+
+    Raises HashellError if the shadow CIB has no configuration.
+    """
     configuration = wanted.find("configuration")
     if configuration is None:
         raise failed(f"{path} has no configuration", reason="invalid-file")

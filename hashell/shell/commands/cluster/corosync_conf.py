@@ -139,7 +139,7 @@ def pull(session: Session, words: list[str]) -> None:
 
 
 def _read_valid_conf(session: Session, own: Host, origin: Host) -> str:
-    """Return the corosync.conf of `origin` after validating it. Raises HashellError."""
+    """Read, validate and return a host's corosync.conf. Raises HashellError."""
     where = f"{origin.name}: corosync.conf"
     return conf_updates.validate_for_hosts(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
 

@@ -147,7 +147,10 @@ def _process_name(pid: int) -> str:
 
 
 def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -> ExitCode:
-    """Print each state change until the cluster has recovered, watching for at least `least` seconds."""
+    """Print cluster state changes during a crash test, until the cluster recovers or the test times out.
+
+    `least` is the minimum time to watch, in seconds.
+    """
     began = time.monotonic()
     seen = ""
     calm = 0

@@ -17,7 +17,7 @@ _ARBITRATOR = "geo_init_arbitrator -c HOST"
 
 
 def _require(words: Arguments, usage: str, *needed: str) -> None:
-    """Raise HashellError unless each of the `needed` options has a value."""
+    """Raise HashellError if a required command-line option is missing or empty."""
     if missing := [name for name in needed if not words.get(name)]:
         problem = f"missing option: {', '.join(missing)}"
         raise HashellError(WrongArguments(command=f"cluster.{usage.split()[0]}", usage=usage, problem=problem))

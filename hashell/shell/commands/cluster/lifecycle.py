@@ -163,7 +163,7 @@ def _is_node() -> bool:
 
 
 def _explicit_names(names: list[str]) -> list[str]:
-    """Return the named nodes, or [] for all nodes."""
+    """Return the node names given on the command line, or an empty list if --all is among them."""
     return [] if ALL in names else names
 
 
@@ -174,9 +174,9 @@ def refuse_on_remote_node(session: Session, command: str) -> None:
 
 
 def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
-    """Start, stop or restart (`verb`) the cluster services on the named hosts, by default this one.
+    """Start, stop or restart the cluster services on the named hosts, by default this one.
 
-    agreed: the user has accepted any outage; otherwise each host checks for one itself.
+    `agreed` means that the user has accepted any resource outage; otherwise each host checks for one itself.
     """
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
         session.note(f"this host is {own.words}; its daemon is running")
@@ -202,7 +202,10 @@ async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
 
 
 def _warn_of_unstored_changes(session: Session) -> None:
-    """Warn of nodes that hold their latest configuration only in memory. A hung daemon must not delay the stop."""
+    """Before a cluster stop, warn about nodes that have failed to write the latest CIB to disk.
+
+    The check gives up after three seconds, so that a hung daemon cannot block the stop.
+    """
     from hashell.client.connect import open_cluster
     from hashell.client.durability import describe_storage_problems
 

@@ -30,7 +30,7 @@ from hashell.shell.session import Session
 
 @dataclass(frozen=True)
 class Job:
-    """A rolling operation: the request, the work on each node, and its additional preflight checks."""
+    """A rolling upgrade or migration: its settings, its per-node operation and its extra preflight checks."""
 
     ordered: RollingJob
     work: NodeOperation

@@ -1,4 +1,4 @@
-"""Cluster health and resource locations, as a rolling operation monitors them."""
+"""Cluster health and resource location checks used during a rolling upgrade or migration."""
 
 from __future__ import annotations
 

@@ -80,7 +80,7 @@ def diff(session: Session, words: Arguments) -> None:
 def print_differences(
     session: Session, what: str, texts: Mapping[str, bytes], base: tuple[str, bytes], *, checksum: bool
 ) -> None:
-    """Print a diff of each node's text against `base`, or the checksum of each."""
+    """Print how each node's copy of a file differs from a reference copy, or print each copy's checksum."""
     if checksum:
         for name, data in texts.items():
             session.out(f"{hashlib.sha1(data, usedforsecurity=False).hexdigest()}  {name}")

@@ -111,7 +111,7 @@ def _run_init_stage(session: Session, options: Options) -> ExitCode:
 
 
 def _run_shared_stage(session: Session, options: Options) -> ExitCode:
-    """Run a stage that `init` and `join` share: firewalld or csync2."""
+    """Run the firewalld or csync2 setup stage of `cluster init` or `cluster join`."""
     if options.stage == "firewalld":
         return execute_plan(stages.plan_firewall(), session.tell)
     session.note("csync2 is not needed: files are copied over ssh (corosync push, cluster copy)")
@@ -218,7 +218,10 @@ def _find_partly_removed(session: Session, names: Collection[str]) -> list[Host]
 
 
 def _describe_deletions(session: Session, names: list[str]) -> str:
-    """Return a prompt clause that lists the objects to be deleted with the nodes, or "" if none are known."""
+    """Return confirmation prompt text listing the CIB objects that removing the nodes would also delete.
+
+    Return "" if none are known.
+    """
     try:
         cib = session.cib()
     except HashellError:

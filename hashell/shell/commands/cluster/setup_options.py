@@ -82,7 +82,7 @@ def parse_options(words: Arguments, command: str) -> Options:
 
 
 def _stage(word: str, command: str) -> str:
-    """Return `word` if it is a stage of the command, else raise HashellError."""
+    """Validate and return a setup stage name for `cluster init` or `cluster join`. Raises HashellError."""
     if word not in STAGES[command]:
         meant = "to join the cluster of" if command == "join" else "for a cluster with"
         option = "-c" if command == "join" else "-N"

@@ -138,7 +138,10 @@ def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Se
 
 
 def _stage_wheel(source: Path) -> Path:
-    """Build or copy the wheel into a directory that lasts for the upgrade, and return its path. Raises HashellError."""
+    """Build or copy the new hashell wheel into the upgrade's working directory, and return its path.
+
+    Raises HashellError.
+    """
     folder = saved_job.job_directory(NodeSettings()) / "new"
     if not source.exists():
         raise failed(

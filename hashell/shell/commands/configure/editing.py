@@ -1,4 +1,7 @@
-"""Editing the configuration in an editor, and piping it through a command (docs/reference/crm-language.md 5.1)."""
+"""Handlers of `configure edit` and `filter`, which change the configuration with an external program.
+
+See docs/reference/crm-language.md 5.1.
+"""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ def graph(session: Session, words: list[str]) -> None:
 
 
 def write_graph(session: Session, text: str, path: Path, form: str = "") -> None:
-    """Write dot source to a file, or render it as an image if `form` or the file's suffix names a format."""
+    """Save a Graphviz graph as dot source, or as an image in the requested or file suffix's format."""
     form = form or (path.suffix.lstrip(".") if path.suffix in (".png", ".svg", ".pdf") else "")
     if not form or form == "dot":
         try:

@@ -1,6 +1,6 @@
-"""Loading statements or XML from a file, a URL or standard input: update, replace, push.
+"""The handler of `configure load`, which reads crm statements or XML from a file, URL or standard input.
 
-See docs/reference/crm-language.md 5.1.
+Its methods are update, replace and push. See docs/reference/crm-language.md 5.1.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def _report_loaded(session: Session, file: str) -> None:
 
 
 def _add_remaining_errors(session: Session, error: HashellError, text: str, file: str, method: str) -> HashellError:
-    """Return `error` extended with all other problems in the loaded text."""
+    """Check a configuration file that failed to load, and return one error that lists all its problems."""
     from hashell.grammar.checks.config_file import check_text
 
     space = session.workspace

@@ -74,7 +74,10 @@ def _test_targets(session: Session, nodes: list[str]) -> list[tuple[str, AgentRe
 
 
 def _steps(element: Element, config_top: Element) -> list[tuple[str, tuple[int, ...]]]:
-    """Return the test's steps as (action, expected exit codes), with promote and demote for a promotable resource."""
+    """Return the agent actions with which to test a resource, as (action, expected exit codes).
+
+    A promotable resource is also promoted and demoted.
+    """
     promotable = CibQuery(config_top).is_promotable(config_top)
     middle: list[tuple[str, tuple[int, ...]]] = (
         [("promote", (0,)), ("monitor", (8,)), ("demote", (0,)), ("monitor", (0,))] if promotable else []

@@ -146,9 +146,9 @@ def upgrade(session: Session, words: list[str]) -> None:
 
 
 def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") -> None:
-    """Apply an edit to the working copy.
+    """Apply an edit function to the uncommitted configuration.
 
-    If `forced` is given, refuse to delete running resources, and suggest `forced` as the command that overrides this.
+    To forbid deleting running resources, pass in `forced` the override command that the error should suggest.
     """
     space = session.workspace
     with space.change() as before:
@@ -294,7 +294,10 @@ def _plan_only(session: Session, *, replace: bool) -> None:
 
 
 def leave(session: Session) -> bool:
-    """Commit pending changes on leaving the level, asking first at the prompt. Return False to stay at the level."""
+    """Commit pending changes when the user exits `configure`, asking first in an interactive shell.
+
+    Return False if the shell should stay in `configure`.
+    """
     if not session.pending:
         if session.working_copy is not None and not session.working_copy.only_planned:
             _expect_loaded(session)

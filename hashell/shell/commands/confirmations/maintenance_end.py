@@ -46,7 +46,10 @@ def change_with_confirmation(session: Session, edit: Callable[[Cib], object]) ->
 
 
 def confirm_edit(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:
-    """Ask for confirmation if applying `edit` would end maintenance mode harmfully. Raises HashellError."""
+    """Ask for confirmation if a CIB edit would end maintenance mode and so disrupt resources or fence a node.
+
+    Raises HashellError unless the user confirms.
+    """
     if _may_suppress_recovery(before):
         after = Cib(deepcopy(before))
         edit(after)
@@ -54,7 +57,7 @@ def confirm_edit(session: Session, before: etree._Element, edit: Callable[[Cib],
 
 
 def confirm_transient_attribute(session: Session, node: str, attribute: str, value: str | None) -> None:
-    """Ask for confirmation if setting a transient attribute would end maintenance mode harmfully.
+    """Ask for confirmation if setting a transient attribute would end maintenance mode and cause disruption.
 
     A value of None deletes the attribute. Raises HashellError.
     """
@@ -63,7 +66,10 @@ def confirm_transient_attribute(session: Session, node: str, attribute: str, val
 
 
 def confirm_commit(session: Session, *, replace: bool = False) -> None:
-    """Ask at a terminal if committing would end maintenance mode harmfully. Scripts are not asked."""
+    """Ask for confirmation if a commit would end maintenance mode and so disrupt resources or fence a node.
+
+    Only a user at a terminal is asked, not a script.
+    """
     if session.terminal and not session.is_file:
         confirm_maintenance_end(session, session.workspace.present(), session.workspace.outcome(replace=replace))
 

@@ -70,7 +70,10 @@ def _servers(session: Session) -> tuple[str, ...]:
 
 
 def _fetch_cib(session: Session) -> Cib:
-    """Return the CIB, which a voter fetches from another member. Raises HashellError."""
+    """Return the cluster's CIB, fetching it from a peer if this is a voting-only node.
+
+    Raises HashellError.
+    """
     from hashell.deploy.peer_cib import fetch_peer_cib
 
     if servers := _servers(session):
@@ -156,7 +159,10 @@ def _is_all(cib: Cib, names: Sequence[str]) -> bool:
 
 
 def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> PredictedOutage | None:
-    """Predict the effect of stopping nodes. Return None for all nodes or for a CIB file. Raises HashellError."""
+    """Predict the resource outage that stopping the named nodes would cause. Raises HashellError.
+
+    Return None if all nodes are being stopped, or if the session uses a CIB file instead of a cluster.
+    """
     from hashell.status.simulation.impact import predict_stop_outage
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):

@@ -38,7 +38,7 @@ def failover(session: Session, words: list[str]) -> None:
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
-    """Return the known node and resource names, plus those configured when the node was lost.
+    """Extend the node and resource names used for log parsing with those configured at a node's failure.
 
     The logs of a failover may mention objects that have since been deleted.
     """
@@ -47,10 +47,10 @@ def _names_at(loss: Loss, found: Records, names: Names) -> Names:
 
 
 def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
-    """Return a resource that failed over when the same node was lost shortly before, or "".
+    """Return a resource that failed over in a slightly earlier failure of the same node, or "".
 
-    A slow fence device can power off a node that has already rejoined. That is a second loss, but the outage belongs to
-    the first.
+    A slow fence device can power off a node that has already rejoined. The logs then show two failures, but the outage
+    belongs to the first.
     """
     for other in find_losses(found.lines(), names):
         if other.when < loss.when - _RELATED_LOSS_SECONDS:

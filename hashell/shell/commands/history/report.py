@@ -162,7 +162,7 @@ def _store_report(top: Path, options: ReportOptions) -> None:
 
 
 def _trim_and_redact(answer: FetchResult, options: ReportOptions) -> None:
-    """Trim a node's logs to the period, and redact secrets in all its files."""
+    """Trim the logs collected from a node to the report's time range, and redact secrets in its files."""
     clock = Clock(answer.offset)
     for path in sorted(p for p in answer.folder.rglob("*") if p.is_file() and p.name != "collected.json"):
         stat, data = path.stat(), path.read_bytes()
@@ -187,7 +187,10 @@ def _redact_key(conf: str) -> str:
 
 
 def _redact(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
-    """Redact the values that match the report's patterns and, in CIBs and logs, secret agent parameters too."""
+    """Redact sensitive values in a file's text for a troubleshooting report.
+
+    These are the values selected by the report's patterns and, in CIBs and logs, secret agent parameters.
+    """
     return redact_named_values(
         redact_configuration(text) if is_log or text.lstrip().startswith("<") else text, options.patterns
     )
@@ -243,7 +246,10 @@ def _health(session: Session) -> str:
 
 
 def _copy_crash_files(top: Path, options: ReportOptions) -> None:
-    """Add the user's crash files from the period, because internal error messages refer to them."""
+    """Copy the user's hashell crash files from the report's time range into the report.
+
+    Internal error messages refer to these files.
+    """
     for path in cache_dir(os.environ).glob("crash/*.txt"):
         if options.start <= path.stat().st_mtime <= options.end:
             (top / path.name).write_text(redact_named_values(path.read_text(errors="replace"), options.patterns))

@@ -61,7 +61,7 @@ def _head(one: PeInput) -> str:
 
 
 def transition(session: Session, words: list[str]) -> None:
-    """Show a transition's actions, log, tags or graph, or save its input as a shadow CIB."""
+    """Show a past transition's actions, log, tags or graph, or save its scheduler input as a shadow CIB."""
     found = session_records(session)
     if words and words[0] in ("log", "tags", "save", "showdot"):
         verb, *rest = words
@@ -174,7 +174,10 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def configuration_lines(session: Session, word: str, status: bool) -> list[str]:
-    """Return the configuration of a scheduler input or of `live`, or with `status` its XML. Raises HashellError."""
+    """Return the configuration of a saved scheduler input or the live cluster as lines of text.
+
+    With `status`, return the whole CIB as XML instead. Raises HashellError.
+    """
     cib = session.connection.read_cib() if word == "live" else read_input(session_records(session).choose(word).path)
     return (pretty(cib) if status else redact_configuration(Configuration(cib).show())).rstrip("\n").split("\n")
 

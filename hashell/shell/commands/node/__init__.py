@@ -1,1 +1,1 @@
-"""Handlers of the node level."""
+"""Handlers of the shell's `node` commands."""

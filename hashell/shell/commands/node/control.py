@@ -101,7 +101,10 @@ def standby(session: Session, words: Arguments) -> None:
 
 
 def _clear_attribute(session: Session, words: Arguments, attribute: str) -> list[str]:
-    """Clear both the permanent and the transient standby or maintenance attribute, and return the nodes."""
+    """Take nodes out of standby or maintenance, and return their names.
+
+    Both the permanent and the transient node attribute are cleared.
+    """
     names = _target_nodes(session, words)
 
     def work(cib: Cib) -> None:

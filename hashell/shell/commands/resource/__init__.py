@@ -1,1 +1,1 @@
-"""Handlers of the resource level."""
+"""Handlers of the shell's `resource` commands."""

@@ -22,9 +22,10 @@ from hashell.shell.session import Session
 
 
 def apply_edit(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
-    """Apply `edit` to the CIB, retrying on conflict, print its notes unless `quietly`, and return the new CIB.
+    """Apply an edit function to the CIB, retrying on conflict, and return the new CIB.
 
-    Raises HashellError on failure, or if the user declines a harmful end of maintenance mode.
+    The edit's messages are printed unless `quietly` is set. Raises HashellError on failure, or if the user declines to
+    end maintenance mode when that would disrupt the cluster.
     """
     before, cib = change_with_confirmation(session, edit)
     if not quietly:

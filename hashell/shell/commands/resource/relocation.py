@@ -132,7 +132,10 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
 
 
 def report_moved(session: Session, places: dict[str, list[str]]) -> None:
-    """Report the resources that changed nodes, which happens because a stopped resource has no stickiness."""
+    """Print which resources came back on different nodes after a restart.
+
+    That can happen because a stopped resource has no stickiness.
+    """
     for name, before in places.items():
         now = active_nodes(session, name)
         if before and now and {*now} != {*before}:

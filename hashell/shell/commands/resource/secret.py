@@ -85,7 +85,10 @@ def secret(session: Session, words: Arguments) -> ExitCode | None:
 
 
 def _parse(words: Arguments) -> _Request:
-    """Parse the arguments. An error never quotes them, because any of them may be a misplaced value."""
+    """Parse the arguments of `resource secret`.
+
+    Error messages never quote the arguments, because any of them may be a misplaced secret.
+    """
     wrong = HashellError(WrongArguments(command="resource.secret", usage=_USAGE, problem="invalid arguments"))
     options = dict(words.options)
     match words:

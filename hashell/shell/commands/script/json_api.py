@@ -79,7 +79,7 @@ def _describe_wizard(wizard: Wizard) -> dict[str, Any]:
 
 
 def _flatten(values: dict[str, Any], before: str = "") -> dict[str, str]:
-    """Flatten nested values to command-line parameter names such as `virtual-ip:ip`."""
+    """Flatten nested wizard parameters into one dictionary with colon-separated keys, such as `virtual-ip:ip`."""
     found: dict[str, str] = {}
     for name, value in values.items():
         if isinstance(value, dict):

@@ -106,7 +106,7 @@ def _ask_missing(wizard: Wizard, given: dict[str, str]) -> None:
 
 
 def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: Mode = Mode.CREATE) -> ExitCode:
-    """Apply generated statements to the working copy, show the plan, ask, commit."""
+    """Apply a wizard's configuration statements, preview their effect, and optionally confirm and commit."""
     space = session.workspace
     space.apply(space.parser.parse_text(text, f"({origin})").check(), mode)
     refused, found = space.findings()

@@ -30,7 +30,10 @@ def translate(session: Session, words: list[str]) -> None:
 
 
 def _read_includes(pattern: str, parent: str) -> list[tuple[str, str]]:
-    """Read the files that match a pattern relative to `parent`. A download may not include local files."""
+    """Return (path, text) for each file that an `include` pattern in keepalived.conf matches.
+
+    The pattern is relative to the including file. A configuration loaded from a URL may not include local files.
+    """
     if parent.startswith(URL_SCHEMES):
         return []
     directory = Path(parent).parent

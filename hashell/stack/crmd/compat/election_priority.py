@@ -18,10 +18,11 @@ _SENIOR = 1_000_000_000
 
 
 def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
-    """Return the CPU time to report in a DC election.
+    """Return the CPU time to report as a DC election tiebreaker, adjusted to favour hashell or Pacemaker.
 
-    `preference` is the `dc-preference` option: OURS, THEIRS or the majority. `others` are the other active nodes and
-    `kept` is the cluster's feature set. `last` is the implementation of the last DC ("" if none), which wins a tie.
+    `preference` is the `dc-preference` option: hashell, Pacemaker, or whichever has more nodes. `others` are the other
+    active nodes and `kept` is the cluster's feature set. `last` is the implementation of the last DC ("" if none),
+    which wins a tie.
     """
     ours, theirs = 1, 0
     for peer in others:

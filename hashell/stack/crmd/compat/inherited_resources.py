@@ -37,7 +37,10 @@ _PENDING = str(int(ExecStatus.PENDING))
 
 
 class InheritedResources:
-    """Ignores a premature shutdown order, and requests another once all resources are probed."""
+    """Delays this node's shutdown until the resources left by a crashed controller have been probed.
+
+    It ignores a Pacemaker DC's premature shutdown order, and requests another afterwards.
+    """
 
     def __init__(self, context: Context, executor: ExecutorState) -> None:
         self.ctx = context
@@ -99,7 +102,7 @@ class InheritedResources:
         return self._vain <= _MAX_POLLS
 
     def delays_shutdown(self) -> bool:
-        """Return whether the DC's shutdown order is premature and must be ignored."""
+        """Return whether to ignore the DC's shutdown order because resources of a crashed controller may still run."""
         if self._looks is None and not self._known:
             left = self._executor.registered.keys() & {
                 *self._executor.active(),
@@ -116,7 +119,7 @@ class InheritedResources:
         return not self._known
 
     def look(self) -> bool:
-        """Check on the resource probes that delay shutdown; return True when shutdown should be requested again.
+        """Poll the resource probes that delay this node's shutdown; return True when shutdown can be requested.
 
         That is one polling interval after the last probe result.
         """

@@ -21,9 +21,9 @@ _HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
 
 
 def carry_over(known: _Element, told: _Element) -> None:
-    """Add in-progress operations to the `<node_state>` of a joining Pacemaker node, which reports only results.
+    """Copy a joining Pacemaker node's pending operations from the CIB into the `<node_state>` it reported.
 
-    known: the node's state in the CIB, which the reported state `told` is about to replace.
+    Pacemaker reports only completed operations, and its report is about to replace the node's state in the CIB.
     """
     histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
     results = _result_keys(known)
@@ -80,9 +80,9 @@ def _is_outstanding(record: _Element, told: _Element) -> bool:
 
 
 def _still_marked(record: _Element, last: _Element | None) -> str:
-    """Return the action recorded as in progress at a node's previous join, if it may still be running.
+    """Return the resource action that was in progress when a node last joined, if it may still be running.
 
-    Return '' if the resource's last result has changed since.
+    Return '' if the resource has had a new operation result since.
     """
     task = record.get(IN_PROGRESS, "") if record.get("crm-debug-origin") == AT_JOIN else ""
     if last is None or any(record.get(name) != last.get(name) for name in ("transition-key", "call-id")):

@@ -40,7 +40,7 @@ async def send_to_executor(
     on_refused: Callable[[int, int, str], None],
     on_cancelled: Callable[[int, int], None],
 ) -> None:
-    """Send the request for `effect` to a local or remote executor."""
+    """Ask a local or remote executor to register or unregister a resource, or to run or cancel an operation."""
     if isinstance(effect, fx.RegisterResource):
         await executor.register(effect.resource, effect.agent)
     elif isinstance(effect, fx.UnregisterResource):
@@ -82,7 +82,7 @@ class ExecutorConnection:
         await self._client.connect(wait)
 
     async def registered(self) -> dict[str, AgentId]:
-        """Return the agent of each resource that a previous controller left registered."""
+        """Map each resource that an earlier controller process left registered with the executor to its agent."""
         return await self._client.registered()
 
     def do(self, effect: fx.ExecutorEffect) -> None:

@@ -23,9 +23,10 @@ log = logging.getLogger(__name__)
 
 
 class FencerConnection:
-    """Fencer client that reconnects in the background and calls `on_result(token, ok, has_device)` and `on_notice`.
+    """The controller's client for the fencing daemon, which reconnects in the background.
 
-    `is_wanted(token)` returns whether a request that had to wait for the connection should still be sent.
+    Results go to `on_result(token, ok, has_device)` and notifications to `on_notice`. `is_wanted(token)` returns
+    whether a request that had to wait for the connection should still be sent.
     """
 
     def __init__(

@@ -87,7 +87,7 @@ class RemoteRelay:
         self._tasks = BackgroundTasks(vital=True)
 
     def heard(self, notification: etree._Element) -> None:
-        """Handle a `new`, `request` or `destroy` notification (`lrmd_ipc_proxy`) from the remote node."""
+        """Handle a remote node's `lrmd_ipc_proxy` message: open or close a client session, or queue its request."""
         op, ident = notification.get("lrmd_ipc_op"), notification.get("lrmd_ipc_session") or ""
         if op == "new":
             self._open(ident, notification.get("lrmd_ipc_server") or "")

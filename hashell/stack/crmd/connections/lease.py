@@ -47,12 +47,15 @@ class LeaseConnection:
         self._silencing: asyncio.Task[None] | None = None
 
     def read(self, lost: Iterable[int]) -> None:
-        """Reread the lease state after a membership change; `lost` are the nodes outside the membership."""
+        """Reread the fencing lease state after a membership change, given the ids of the lost nodes."""
         self._lost = tuple(lost)
         self._request_read()
 
     def want(self, wanted: bool, *, alone: bool = False) -> None:
-        """Enable or disable leases; `alone` means that the cluster keeps running without quorum."""
+        """Ask the membership daemon to enable or disable fencing leases.
+
+        `alone` means that the cluster keeps running without quorum.
+        """
         if (wanted, alone) != (self._wanted, self._alone):
             self._wanted, self._alone, self._told = wanted, alone, False
             self._request_read()
@@ -74,9 +77,10 @@ class LeaseConnection:
             )
 
     def _handle_cmap_change(self, change: Notify) -> None:
-        """Reread the lease state after a cmap change.
+        """Reread the fencing lease state when the membership daemon reports a change to one of its cmap keys.
 
-        A node not yet known as lost is skipped, because the membership change follows within milliseconds.
+        The expiry of a node not yet known as lost is skipped, because the membership change follows within
+        milliseconds.
         """
         name = change.name.decode()
         if not name.startswith(_SILENT) or integer(name.removeprefix(_SILENT)) in self._lost:

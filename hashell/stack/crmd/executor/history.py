@@ -65,7 +65,10 @@ class Resource:
         return element
 
     def remember(self, op: Operation) -> None:
-        """Add a result to the history. A stop clears recurring operations; a later success keeps the last failure."""
+        """Record an operation result in the resource's in-memory history.
+
+        A successful stop clears the recurring operations. The last failure is kept even after a later success.
+        """
         if op.result.status == ExecStatus.CANCELLED:
             self.recurring.pop(op.key, None)
             return
@@ -146,7 +149,7 @@ class ExecutorState:
         return self.resources[rsc_id], True
 
     def find(self, done: Operation) -> int | None:
-        """Return the token of the running operation that a result belongs to, or None."""
+        """Return the request id of the running resource operation that a result belongs to, or None."""
         for token, op in self.running.items():
             if (op.key, op.transition_key) == (done.key, done.transition_key):
                 return token
@@ -189,7 +192,10 @@ class ExecutorState:
         return [r.id for r in self.resources.values() if r.active or self.starting(r.id)]
 
     def history(self, node_id: str, node: str, without: Collection[str] = ()) -> etree._Element:
-        """Build the `<lrm>` element of a join confirmation, reporting the resources in `without` as stopped."""
+        """Build the operation history (`<lrm>`) that this node sends to the DC when it joins.
+
+        Resources listed in `without` are reported as stopped.
+        """
         lrm = etree.Element("lrm", id=node_id)
         resources = etree.SubElement(lrm, "lrm_resources")
         for rsc_id in sorted(self.resources):

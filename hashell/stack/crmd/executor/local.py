@@ -85,7 +85,7 @@ class LocalExecutor(NodeExecutor):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
-        """Reuse an identical running or completed start for the DC's start request; return whether one exists.
+        """Answer the DC's request to start a resource with an identical earlier start; return False if none exists.
 
         That start may be in progress, come from a failover plan, or belong to a transition that an election
         interrupted. Repeating it would delay all dependent actions.
@@ -121,9 +121,10 @@ class LocalExecutor(NodeExecutor):
     def put_down(
         self, resource: Resource, known: Operation | None = None, timeout_ms: int = DEFAULT_TIMEOUT_MS
     ) -> None:
-        """Stop a resource without a request from the DC, and record the result as usual.
+        """Stop a resource without a request from the DC, and record the result in the CIB.
 
-        The agent gets the parameters of `known`, or else of the last operation, except for the timeout.
+        Except for the timeout, the agent gets the parameters of the given operation, by default the resource's last
+        one.
         """
         given = known or resource.last or Operation(resource.id, "start")
         parameters = {**given.parameters, "CRM_meta_name": "stop", "CRM_meta_timeout": str(timeout_ms)}
@@ -134,9 +135,9 @@ class LocalExecutor(NodeExecutor):
         self.order(ExecuteOperation(token, op), resource.agent)
 
     def stop_monitoring(self, id: str) -> None:
-        """Cancel the monitors of a resource about to be stopped, and discard any failure caused by lease expiry.
+        """Cancel a resource's monitors before stopping it, and discard any failure due to an expired fencing lease.
 
-        Its `on-fail` action would affect the instance that now runs elsewhere.
+        That failure's `on-fail` action would affect the instance that now runs elsewhere.
         """
         resource = self.state.resources[id]
         self._cancel_recurring(resource)

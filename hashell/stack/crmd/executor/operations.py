@@ -78,7 +78,7 @@ class NodeExecutor:
         self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Requester]]] = {}  # awaiting metadata
 
     def invoke(self, message: etree._Element) -> None:
-        """Carry out a request of the transition engine or of a client (`rsc_op` payload)."""
+        """Execute a resource request (`rsc_op`) from the DC or a client, such as a start, cancellation or cleanup."""
         request = payload(message)
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         task = message.get("crm_task", "")
@@ -132,11 +132,14 @@ class NodeExecutor:
         self.ctx.emit(FetchMetadata(agent))
 
     def _take_over(self, op: Operation) -> bool:
-        """Return whether an earlier start satisfies this start request."""
+        """Return whether a requested resource start can be skipped because an earlier start covers it.
+
+        Always False here; subclasses may override it.
+        """
         return False
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
-        """Send a request to the executor responsible for resources of `agent`."""
+        """Send a resource request to the executor. Subclasses may choose the destination by resource agent."""
         self.ctx.emit(effect)
 
     def _begin(self, target: etree._Element, op: Operation, asker: Requester | None) -> None:
@@ -166,7 +169,10 @@ class NodeExecutor:
         self._look_up(resource, op)  # last, because the executor handles requests sequentially
 
     def _look_up(self, resource: Resource, op: Operation) -> None:
-        """Fetch the agent's metadata for history entries: at every start, and otherwise if not yet known."""
+        """Fetch a resource agent's metadata if it is not cached or the resource is being started.
+
+        The metadata is needed to record operation results in the CIB.
+        """
         agent = resource.agent
         wanted = op.action == "start" or not self.knows(agent)
         if wanted and not is_fence_agent(agent.klass) and agent != CONNECTION:
@@ -226,7 +232,7 @@ class NodeExecutor:
         self.order(CancelOperation(token, op.resource, task, interval), known.agent if known else agent)
 
     def cancelled(self, token: int, rc: int) -> None:
-        """Complete a CancelOperation: delete the history entry and acknowledge the request."""
+        """Finish cancelling a recurring operation: delete its CIB history entry and reply to the requester."""
         wanted = self._cancels.pop(token, None)
         if wanted is None:
             return
@@ -280,7 +286,7 @@ class NodeExecutor:
         self._finish(token, done)
 
     def _reprobe_with_new_agent(self, token: int, target: etree._Element) -> None:
-        """Repeat a probe with the newly configured agent, whose service the old agent could not detect."""
+        """Probe a resource again after its agent type was changed, because the old agent may miss the new service."""
         op, asker = self.state.running.pop(token), self._askers.pop(token, None)
         self.state.forget(op.resource)
         self._begin(target, op, asker)

@@ -68,7 +68,7 @@ class StartGuard:
         self._going = going
 
     def joined(self) -> None:
-        """Forget the locally initiated resource stops once this node has reported them to the DC in a join."""
+        """Forget the resource stops caused by a fencing lease expiry, now that the DC has this node's history."""
         self._ended.clear()
 
     def take(self, start: Operation, asker: Requester) -> bool:
@@ -93,10 +93,10 @@ class StartGuard:
             self._refuse(start, asker)
 
     def _may_be_old(self, address: str, start: Operation) -> bool:
-        """Return whether the DC may have ordered a start unaware that a dependency was stopped locally.
+        """Return whether the DC may have ordered a resource start without knowing that its dependency has stopped.
 
-        The constraints may have changed since, so the transition after a refusal is trusted: its input includes the
-        stop.
+        After one refusal, the DC's next transition is trusted: it was computed with the stop known, and the constraints
+        may have changed.
         """
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:

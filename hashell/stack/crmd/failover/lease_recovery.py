@@ -68,21 +68,24 @@ class LeaseRecovery:
         self._found: dict[str, Operation] = {}  # probe results withheld until the resource has stopped
 
     def await_lease_state(self) -> None:
-        """Delay the join until the lease state is known, after this node rejoined a majority of the cluster."""
+        """Delay joining the DC until this node knows whether its fencing lease expired while it was cut off.
+
+        Called when the node reconnects to a majority of the cluster.
+        """
         self._mute = False
         if self.ctx.leases and self.lrm.state.begun():
             self._doubt = True
             self.ctx.emit(SetTimer(TIMER, _LEASE_STATE_WAIT))
 
     def end_lease_wait(self) -> None:
-        """Resume the join, because no lease expiry was reported in time."""
+        """Continue joining the DC, because the wait for a report of an expired fencing lease has timed out."""
         self._doubt = False
         self._continue_join()
 
     def told(self, mute: bool) -> None:
-        """Begin stopping resources on the first report that an expired fencing lease blocks this node's traffic.
+        """Record whether this node's fencing lease has expired and, on expiry, start stopping affected resources.
 
-        Resources started later are not affected.
+        Resources started after the first report of the expiry keep running.
         """
         before, self._mute = self._mute, mute
         if not mute:
@@ -97,7 +100,10 @@ class LeaseRecovery:
             self.ctx.cib("cib_query", None, None, 0, self._plan_stops)
 
     def answered(self, answer: etree._Element) -> None:
-        """Store the DC's latest join reply, and confirm it once no resources remain to be stopped."""
+        """Hold the DC's reply to a join request until the resources with an expired fencing lease have stopped.
+
+        The join is then confirmed.
+        """
         self._answer = answer
         self._continue_join()
 
@@ -111,10 +117,10 @@ class LeaseRecovery:
             self._stop_next()
 
     def result(self, done: Operation) -> None:
-        """Forward an operation result, intercepting probes that find a resource left from before the lease expired.
+        """Process an operation result, watching for probes that find a resource whose fencing lease expired.
 
         Such a resource is stopped first or reported as failed. Its probe may finish after that of its virtual IP, when
-        the node is no longer blocked.
+        the node's traffic is no longer blocked.
         """
         if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
@@ -157,9 +163,9 @@ class LeaseRecovery:
         self._stop_next()
 
     def _plan_more_stops(self, _rc: int, cib: etree._Element | None) -> None:
-        """Queue stops for further resources that the synchronized CIB shows may have failed over.
+        """After a CIB sync, queue stops for any additional local resources that other nodes may have taken over.
 
-        They may have come under the fencing lease while this node was absent.
+        The fencing lease may have been extended to cover them while this node was absent.
         """
         self._reading = False
         if self._clearing:
@@ -202,7 +208,10 @@ class LeaseRecovery:
         self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:
-        """Return whether a stop was already attempted. The cluster handles failed stops."""
+        """Return whether recovery from a fencing lease expiry has already tried to stop a resource.
+
+        A failed stop counts, because the cluster handles it. So does a resource whose history was cleaned up.
+        """
         resource, starting = self.lrm.state.resources.get(id), self.lrm.state.starting(id)
         if resource is None or (resource.last is None and not starting):
             self._met.discard(id)  # its history was cleaned up, so a probe will find it

@@ -71,7 +71,10 @@ class LatePlanner:
         return lost if waits and may else None
 
     def due(self) -> None:
-        """Start planning if the transition is still running when the timer expires."""
+        """Start computing a failover plan if a running transition still delays recovery from a node failure.
+
+        Called when the planning timer expires.
+        """
         if self._find_lost_node() is not None:
             self.ctx.cib("cib_query", None, None, 0, self._read)
 
@@ -92,7 +95,10 @@ class LatePlanner:
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
-        """Broadcast a plan from the scheduler's reply; return False if the reply is not for this planner."""
+        """Build a failover plan for a lost node from the scheduler's reply, and broadcast it.
+
+        Return False if the reply belongs to another component's request.
+        """
         asked = self._asked
         if asked is None or reference != asked.reference:
             return reference.startswith(f"pe_calc-{_ASKER}-")

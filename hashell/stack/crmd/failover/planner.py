@@ -77,7 +77,10 @@ class FailoverPlanner:
         self._last: tuple[Basis, int] | None = None  # basis and expiry of the last complete round
 
     def settle(self) -> None:
-        """Schedule recomputing the failover plans, after the DC began waiting or the CIB or leases changed."""
+        """Restart the timer for recomputing failover plans.
+
+        Called when the DC becomes idle or waits for an action, and when the CIB or the fencing leases change.
+        """
         self._round = None
         if self._waits:
             due = max(self._rested, self._paid - _SAVED / _SHARE)
@@ -100,7 +103,7 @@ class FailoverPlanner:
         return several and self.ctx.leases and self._waits
 
     def stop(self) -> None:
-        """Cancel planning, because the DC has other work."""
+        """Stop precomputing failover plans, because the DC has other work."""
         self._round = None
         self.ctx.emit(CancelTimer(QUIET_TIMER))
 
@@ -130,7 +133,7 @@ class FailoverPlanner:
         self._ask_next()
 
     def _ask_next(self) -> None:
-        """Request a plan for the loss of the next node that runs resources."""
+        """Ask the scheduler to simulate the failure of the next node that still needs a failover plan."""
         current = self._round
         if current is None:
             return
@@ -148,7 +151,10 @@ class FailoverPlanner:
         self._round, self._last = None, (current.basis, current.until)
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
-        """Broadcast a plan from the scheduler's reply; return False if the reply is not for this planner."""
+        """Broadcast one node's failover plan from the scheduler's reply, and start planning for the next node.
+
+        Return False if the reply belongs to another component's request.
+        """
         current = self._round
         if current is None or reference != current.reference:
             return reference.startswith(f"pe_calc-{_ASKER}-")

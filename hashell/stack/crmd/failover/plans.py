@@ -21,7 +21,7 @@ LOSS_WINDOW = 1.0
 
 @dataclass(frozen=True, slots=True)
 class PlannedStart:
-    """One start in a failover plan: its node, the ids of the starts it waits for, and its graph action."""
+    """A resource start in a failover plan: its node, its prerequisite starts and its transition graph action."""
 
     id: int
     node: str
@@ -35,10 +35,10 @@ class PlannedStart:
 
     @property
     def request(self) -> etree._Element:
-        """The executor request for this start, with a transition key that no real transition uses.
+        """The executor request that starts a resource from a failover plan.
 
-        The key must also differ from those of earlier plans, whose history entries may remain. It does so in the action
-        number, because the scheduler sorts entries by transition number.
+        Its transition key differs from those of real transitions, and of earlier plans, whose history entries may
+        remain. Plans differ in the action number, because the scheduler sorts entries by transition number.
         """
         request = etree.fromstring(etree.tostring(self.action))
         number = zlib.crc32(f"{self.version} {self.id}".encode()) >> 1
@@ -48,7 +48,7 @@ class PlannedStart:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The starts to run when one node is lost.
+    """A failover plan: the resources to start when a particular node is lost.
 
     The plan expires at `until` (epoch seconds, 0 for never), when a rule or failure timeout may change the result.
     """
@@ -139,7 +139,10 @@ def _parse_ids(element: etree._Element, name: str) -> frozenset[int]:
 
 @dataclass(frozen=True, slots=True)
 class _Prerequisites:
-    """The planned starts that an action waits for, all on one node ('' if there are none)."""
+    """The resource starts that must finish before an action in a failover plan, and the node that runs them.
+
+    The node is '' if there are no such starts.
+    """
 
     node: str = ""
     after: frozenset[int] = frozenset()
@@ -148,10 +151,10 @@ class _Prerequisites:
 def extract_planned_starts(
     graph: Transition, resources: Collection[str], barred: Collection[tuple[str, str]] = ()
 ) -> tuple[PlannedStart, ...]:
-    """Return the starts of `resources` that depend on no other node, in dependency order.
+    """Extract from a transition graph the resource starts that a node can run without waiting for others.
 
-    Apart from pseudo-actions, such a start waits only for other starts on its node. `barred` lists the (node, resource)
-    pairs to exclude.
+    They are limited to the given resources and returned in dependency order. Apart from pseudo-actions, each waits only
+    for other starts on its node. `barred` lists the (node, resource) pairs to exclude.
     """
     missing = {place: len(synapse.inputs) for place, synapse in enumerate(graph.synapses)}
     waiting: dict[int, list[int]] = {}

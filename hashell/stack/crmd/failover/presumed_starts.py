@@ -40,9 +40,10 @@ class PresumedStart(InFlight):
         return not settled and now <= self.period.deadline
 
     def is_answered_by(self, action: Action) -> bool:
-        """Return whether a transition action supersedes this unconfirmed start from a failover plan.
+        """Return whether an action scheduled by the DC supersedes this resource start from a failover plan.
 
-        If the start was in the scheduler input, any change on its node does. Otherwise any start does.
+        If the scheduler knew of the start, any state-changing action on the same node supersedes it. Otherwise any
+        start action does.
         """
         return action.is_change and (action.node == self.node if self.marked else action.task == "start")
 
@@ -68,9 +69,9 @@ class PresumedStarts:
             self._starts[order.resource] = PresumedStart(order.node, order.resource, "start", period, order, lost, due)
 
     def look(self) -> None:
-        """Update the unconfirmed failover starts from the current membership and fencing lease state.
+        """Update which resource starts a failover plan may have triggered, from membership and fencing leases.
 
-        Starts are dropped if the lost node returned before its lease expired.
+        A start is forgotten if the failed node returned before its lease expired.
         """
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
@@ -79,16 +80,22 @@ class PresumedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """Let the records of unconfirmed failover starts expire after joining another DC, which tracks them."""
+        """Let this node's records of resource starts from failover plans expire, unless it is the DC.
+
+        Called after a join, when the DC takes over tracking them.
+        """
         for start in () if self.ctx.is_dc else self._starts.values():
             start.period = Period(start.period.since, start.period.since + _JOINING)
 
     def forget_node(self, node: str) -> None:
-        """Forget the unconfirmed failover starts on a node that has joined and reported its full history."""
+        """Stop tracking a failover plan's resource starts on a node, once it has reported its operation history."""
         self._in_flight.remove(PresumedStart, lambda start: start.node.lower() == node.lower())
 
     def _open(self) -> list[PresumedStart]:
-        """Return the unconfirmed failover starts on active nodes, after dropping resolved and expired ones."""
+        """Return the resource starts that failover plans may have begun on active nodes but the CIB does not show.
+
+        Resolved and expired entries are dropped first.
+        """
         self._in_flight.remove(PresumedStart, lambda start: not start.is_expected(self.ctx.now))
         here = {name.lower() for name in self.ctx.peers.active_names()}
         return [start for start in self._starts.values() if start.node.lower() in here]
@@ -112,10 +119,10 @@ class PresumedStarts:
                 start.marked = True
 
     def put_off(self, transition: Transition) -> float:
-        """Return the seconds to delay a transition that starts a resource elsewhere than a failover plan does.
+        """Return the seconds to delay a transition that conflicts with a failover plan's placement, usually 0.
 
-        The delay, usually 0, waits for the lost node's fencing lease to expire. An expiry not reported here by then
-        reached no node in time, because the membership daemons differ by at most one token hold.
+        The delay shows whether the lost node's fencing lease expires, which triggers the plan. If this node sees no
+        expiry by then, no node saw one in time: the membership daemons differ by at most one Totem token hold time.
         """
         unmarked = {start.resource: start for start in self._open() if not start.marked}
         against = (
@@ -127,11 +134,11 @@ class PresumedStarts:
         return max((0.0, *(start.period.since + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def decided(self, transition: Transition) -> set[str]:
-        """Match a new transition's actions to unconfirmed failover starts; return the nodes that must rejoin.
+        """Record which resource starts from failover plans a new transition supersedes.
 
-        An abort may still prevent those actions. A node must rejoin if the transition presumes a start there but has no
-        action for it, as in maintenance mode. Otherwise the resource might run nowhere while the presumption is kept,
-        or twice once it is dropped.
+        An abort may still prevent the superseding actions. Return the nodes where the scheduler assumed such a start
+        but scheduled no action for it, as in maintenance mode. They must rejoin to report their state, or the resource
+        might run nowhere or twice.
         """
         follow: dict[str, list[Action]] = {start.resource: [] for start in self._starts.values()}
         for action in transition.actions.values() if follow else ():

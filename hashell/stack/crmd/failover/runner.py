@@ -56,7 +56,7 @@ class FailoverRunner:
         self._done: set[int] = set()
 
     def told(self, message: etree._Element) -> None:
-        """Store failover plans from the DC, or run them at once if they were computed after the loss."""
+        """Store failover plans received from the DC, or run them at once if they are for a node already lost."""
         element = payload(message)
         if element is None or not self.ctx.dc or message.get("src", "").lower() != self.ctx.dc.lower():
             return
@@ -72,9 +72,9 @@ class FailoverRunner:
                 self._carry_out(node_id, plan)
 
     def presume_started(self, belated: FailoverPlans) -> None:
-        """Record the starts of a failover plan computed after a node loss as begun, and drop earlier plans.
+        """Assume that nodes are starting the resources in an on-demand failover plan, and discard older plans.
 
-        Every node that may become DC must do so.
+        Every node that may become DC must track these starts.
         """
         self._known = self._loss = self.unserved = None
         for node_id, plan in belated.losses.items():
@@ -83,7 +83,10 @@ class FailoverRunner:
     # -- the loss --------------------------------------------------------------------------------------------
 
     def record_loss(self, node_ids: list[int], version: str) -> None:
-        """Record the CIB version at which these nodes left. The report may be late if the CIB manager hung."""
+        """Record the CIB version at which a node left the cluster, to select the matching failover plan.
+
+        No plan applies if several nodes left at once. The call may come late if the CIB manager hung.
+        """
         self._waiting, self._loss, self.unserved = [], None, None
         if len(node_ids) == 1:
             peer = self.ctx.peers.by_id(str(node_ids[0]))
@@ -101,12 +104,12 @@ class FailoverRunner:
         self.look()
 
     def note_lease_state(self) -> None:
-        """Note that the lease state for the current membership has arrived."""
+        """Note that the fencing lease state is known after a membership change, and run a failover plan if due."""
         self._leases_told = True
         self.look()
 
     def look(self) -> None:
-        """Run the plan for the last node loss if all its conditions are now met."""
+        """Run the failover plan for the most recently lost node, if it is valid and the node's lease has expired."""
         loss, plan = self._loss, self._plan()
         if loss is not None and plan is not None and not loss.expected:
             loss.expected = True
@@ -119,7 +122,7 @@ class FailoverRunner:
             self._carry_out(loss.node_id, plan)
 
     def _plan(self) -> Plan | None:
-        """Return the plan that matches the last lost node and its CIB version, or None."""
+        """Return the failover plan for the most recently lost node, or None if there is none for that CIB version."""
         loss, known = self._loss, self._known
         if loss is None or known is None or known.basis.version != loss.version:
             return None
@@ -144,7 +147,10 @@ class FailoverRunner:
 
     @property
     def undecided(self) -> bool:
-        """Whether the decision to run a failover plan awaits the fencing lease state, which takes milliseconds."""
+        """Whether a failover plan is waiting to learn if the lost node's fencing lease has expired.
+
+        The wait takes milliseconds.
+        """
         loss = self._loss
         return loss is not None and self._plan() is not None and self._is_open(loss) and not self._leases_told
 
@@ -166,7 +172,7 @@ class FailoverRunner:
         self._begin_next()
 
     def _begin_next(self) -> None:
-        """Begin the planned starts whose prerequisites have completed, up to the node's job limit."""
+        """Start the failover plan's resources whose dependencies are running, up to the node's parallel job limit."""
         for order in list(self._waiting):
             if order.after <= self._done and len(self._begun) < self._limit:
                 self._waiting.remove(order)
@@ -174,7 +180,7 @@ class FailoverRunner:
                     self._begun[order.resource] = order.id
 
     def finished(self, done: Operation) -> None:
-        """Continue the plan after a successful start. After a failed one, leave the rest to the DC."""
+        """Continue a failover plan after a resource has started; if the start failed, leave recovery to the DC."""
         order = self._begun.pop(done.resource, None) if done.action == "start" else None
         if order is None:
             return
@@ -185,11 +191,14 @@ class FailoverRunner:
             self._begin_next()
 
     def reconfigured(self) -> None:
-        """Drop the starts that have not begun, because the configuration changed."""
+        """Cancel the failover plan's queued resource starts, because the cluster configuration changed."""
         self._waiting = []
 
     def end(self) -> None:
-        """Hand control back to the DC: begin no more planned starts, even if the loss is reported later."""
+        """Stop starting resources from failover plans, and leave recovery to the DC.
+
+        This also applies to a node failure that is reported late.
+        """
         self._waiting, self._passed_on = [], True
 
     def joined(self) -> None:
@@ -198,7 +207,10 @@ class FailoverRunner:
         self.expected.joined()
 
     def decided(self, transition: Transition) -> set[str]:
-        """Return the nodes that must rejoin to report failover starts that a new transition leaves unresolved."""
+        """Return the nodes that must rejoin the DC to report whether they started resources from a failover plan.
+
+        That is needed if the new transition has no action for such a resource.
+        """
         if self.unserved in self.ctx.counted_silent:
             self.unserved = None
         return self.expected.decided(transition)

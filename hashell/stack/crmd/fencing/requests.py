@@ -252,7 +252,7 @@ class Fencing:
         self.ctx.emit(Exit(101 if panics else 100))
 
     def _is_back(self, target: str, since: float) -> bool:
-        """Return whether the node is present and joined after the fencing request at `since`."""
+        """Return whether a fencing target is online and has rejoined since its fencing was requested."""
         peer, remote = self.ctx.peers.get(target), self.ctx.remote(target)
         if remote is not None:
             return remote.here and remote.came >= since

@@ -83,9 +83,9 @@ class Joiner:
         self.ctx.send(message, to=dc)
 
     def put_off(self, answer: etree._Element, stopping: Collection[str]) -> bool:
-        """Ask the DC to continue without this node until it announces itself again; return False if unsupported.
+        """Postpone this node's join, asking the DC to proceed without it; return False if the DC cannot.
 
-        The resources in `stopping` are reported as stopped.
+        The node announces itself again later. The resources that it is stopping are reported as stopped.
         """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if answer.get(PUTS_OFF) != "1" or self.ctx.dc != answer.get("src") or ourselves is None:

@@ -73,9 +73,9 @@ class DcJoin:
         )
 
     def offer_one(self, message: etree._Element | None) -> None:
-        """Send a join offer to the node that announced itself, and to the DC itself.
+        """Send a join offer to a node that asked to join, and to the DC itself.
 
-        Without an announcement, offer to all active nodes that are not yet in the join round.
+        If no node asked, send offers to all active nodes that have not begun joining.
         """
         self.syncing = self.finalize_due = False
         if message is None:
@@ -317,12 +317,12 @@ class DcJoin:
         self.ctx.emit(SetTimer(JOIN_RETRY_TIMER, _RETRY_DELAY))
 
     def again(self) -> None:
-        """Restart a failed join round once the retry delay has passed."""
+        """Restart the DC's join protocol for all nodes after a failed attempt, once the retry delay has passed."""
         if self.ctx.is_dc and self.ctx.state in (State.INT, State.FIN) and self._failed_round == self.join_id:
             self.ctx.raise_input("ELECTION_DC")
 
     def check(self) -> None:
-        """Advance the join round if its current phase is complete."""
+        """Move the DC's join protocol to its next phase once all joining nodes have completed the current one."""
         if not self.ctx.is_dc:
             return
         count = self.ctx.peers.count
@@ -335,7 +335,7 @@ class DcJoin:
                 self.ctx.raise_input("FINALIZED")
 
     def peer_lost(self, peer: Peer) -> None:
-        """Stop waiting for a node that left, and restart the round if it had the newest CIB."""
+        """Stop waiting for a departed node to join the DC, and restart the join protocol if it had the newest CIB."""
         peer.phase = JoinPhase.NONE
         if peer.name in self.bad_sources:
             self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy, so allow another attempt

@@ -25,7 +25,10 @@ _LAST = f"{_PAIRS}[@name='{FEATURE_SET_ATTRIBUTE}']"
 
 
 class UnwrittenAttributes:
-    """Tracks the attributes lost in a CIB replacement. States are `<node_state>` elements; times are monotonic."""
+    """Tracks node attributes that were lost when the CIB was replaced, so that scheduling can wait for them.
+
+    Methods take `<node_state>` elements and monotonic times.
+    """
 
     def __init__(self) -> None:
         self._before: set[tuple[str, str]] = set()
@@ -40,7 +43,7 @@ class UnwrittenAttributes:
         self._before |= _collect_attribute_keys(state for state in states if state.get("uname") != source)
 
     def replaced(self, states: Iterable[etree._Element]) -> None:
-        """Determine which attributes the CIB replacement removed."""
+        """Record which node attributes disappeared when a peer's CIB replaced the local one."""
         self._since = None
         if self._before:
             self._lost |= self._before - _collect_attribute_keys(states)
@@ -48,11 +51,11 @@ class UnwrittenAttributes:
 
     @property
     def deadline(self) -> float:
-        """The time at which the current wait ends even if attributes are still missing."""
+        """The monotonic time at which the DC stops waiting for missing node attributes and runs the scheduler."""
         return (self._since or 0.0) + _MOST
 
     def wait(self, cib: etree._Element, peers: Iterable[Peer], now: float) -> float:
-        """Return the seconds to wait before rereading the CIB, or 0 if scheduling may proceed."""
+        """Return the seconds to wait for missing node attributes before rereading the CIB, or 0 to schedule now."""
         states = cib.findall("status/node_state")
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}

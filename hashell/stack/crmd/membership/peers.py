@@ -81,7 +81,7 @@ class PeerTable:
         self._listed: dict[int, str] = {}
 
     def set_node_list(self, nodes: Sequence[tuple[int, str]]) -> None:
-        """Update the table from the configured node list, including nodes that have never joined.
+        """Update the controller's peer cache from the configured node list, including nodes that never joined.
 
         A node without a name ('') announces it on joining, and counts as missing until then.
         """
@@ -92,7 +92,7 @@ class PeerTable:
         self.restore_listed_nodes()
 
     def restore_listed_nodes(self) -> None:
-        """Restore the entries of configured nodes that were removed from the table."""
+        """Add any node from the configured node list that is missing from the controller's peer cache."""
         for node_id, name in self._listed.items():
             if name and self.by_id(str(node_id)) is None and self.get(name) is None:
                 self.ensure(name, node_id)
@@ -103,7 +103,7 @@ class PeerTable:
         return bool(self._listed) and all(node_id in active for node_id in self._listed)
 
     def ensure(self, name: str, node_id: int) -> Peer:
-        """Return a node's entry, creating it if needed.
+        """Return a node's entry in the controller's peer cache, creating it if needed.
 
         A node whose name is new or changed keeps its entry and state. Treating it as absent could lead to two DCs.
         """

@@ -21,7 +21,7 @@ class QuorumGrace:
         self._until = 0.0
 
     def ring(self, quorate: bool, members: Iterable[int], now: float) -> None:
-        """Record a new membership, given as node ids."""
+        """Record a membership change, and start a grace period for missing nodes if quorum has just returned."""
         here = frozenset(members)
         if quorate and not self._quorate:
             self._missed, self._until = self._last, now + _GRACE_PERIOD
@@ -31,8 +31,8 @@ class QuorumGrace:
         self._quorate, self._last = quorate, here if quorate else self._last
 
     def wait(self, now: float, down: Iterable[int] = ()) -> float:
-        """Return the seconds for which scheduling must wait. The nodes in `down` need no fencing and are not awaited.
+        """Return the seconds to delay the scheduler so that missing nodes can reconnect after quorum returns.
 
-        Stops caused by quorum loss are never delayed.
+        Nodes listed in `down` need no fencing and are not awaited. Stops caused by quorum loss are never delayed.
         """
         return max(0.0, self._until - now) if self._quorate and self._missed.difference(down) else 0.0

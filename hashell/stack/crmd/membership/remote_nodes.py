@@ -59,11 +59,11 @@ class RemoteNodes:
         return self._nodes.get(name.lower())
 
     def at(self, place: str) -> str:
-        """Return the name of the node connected at this address and port, or ''."""
+        """Return the name of the online Pacemaker Remote node with the given address and port, or ''."""
         return next((node.name for node in self._nodes.values() if node.here and node.place == place), "")
 
     def heard(self, name: str, now: float, *, here: bool, host: str = "", place: str = "") -> bool:
-        """Record a remote node's state and connection host, and return whether it just came online."""
+        """Record whether a remote node is online and which node connects to it; return True if it just came online."""
         node = self._nodes.setdefault(name.lower(), RemoteNode(name))
         came, node.here, node.place = here and not node.here, here, place
         if came:
@@ -75,7 +75,7 @@ class RemoteNodes:
         return came
 
     def told(self, attributes: Mapping[str, str], now: float) -> bool:
-        """Apply a `remote_state` message, and return whether the node just came online."""
+        """Update a remote node's cached state from a `remote_state` message; return True if it just came online."""
         name, host, state = (attributes.get(key) or "" for key in ("id", "connection_host", "in_ccm"))
         here = is_true(state) or integer(state) > 0  # a timestamp in newer versions
         if not name:
@@ -101,7 +101,7 @@ class RemoteNodes:
                 node.orphaned = now
 
     def begin(self) -> None:
-        """Clear every remote node's "unused" mark when this node becomes the DC.
+        """On becoming DC, stop assuming that any remote node is free of resources.
 
         Another DC may have run resources on any of them while this node was away.
         """

@@ -43,7 +43,7 @@ _NO_RESPONSE = "Remote executor did not respond"
 
 
 class Phase(Enum):
-    """The state of a connection; MOVED means that another cluster node has taken it over."""
+    """The state of a connection to a remote node; MOVED means that another cluster node has taken it over."""
 
     DOWN = auto()
     CONNECTING = auto()
@@ -60,10 +60,10 @@ class CibPresence(Enum):
 
 
 class ConnectionHost(Protocol):
-    """The callbacks through which a connection reports to its hosting controller."""
+    """The callbacks through which a remote node connection reports to the controller that hosts it."""
 
     def done(self, op: Operation, rc: int, status: int, reason: str, began: float) -> None:
-        """Report the result of an operation on the connection, or a changed result of a recurring one."""
+        """Report the result of an operation on a remote connection resource, or a change in a monitor result."""
 
     def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
         """Announce to the cluster that a remote node is connected, then complete the connection's start.
@@ -72,7 +72,10 @@ class ConnectionHost(Protocol):
         """
 
     def went(self, connection: Connection, place: str) -> None:
-        """Report that the connection was stopped, not migrated. `place` is its last address and port, or ''."""
+        """Report that the connection to a remote node was stopped rather than migrated.
+
+        `place` is the remote node's last address and port, or ''.
+        """
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
         """Check whether a disconnected remote node has known active resources; pass the answer to a callback."""
@@ -81,10 +84,10 @@ class ConnectionHost(Protocol):
         """Ask the DC to run the scheduler again, without reporting a failure."""
 
     def dismiss(self, connection: Connection) -> None:
-        """Move all resources off the node, then close the connection."""
+        """Move all resources off a remote node, then close the connection to it."""
 
     def no_machine(self, connection: Connection) -> None:
-        """Report that the connection's name or address belongs to another node."""
+        """Report that a remote connection is configured with the name or address of another node."""
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
         """Check whether a remote node with a conflicting address is in the CIB; pass the answer to a callback."""
@@ -93,19 +96,19 @@ class ConnectionHost(Protocol):
         """Arrange to retry a connection once the deleted remote node that occupies its address is gone."""
 
     def failed(self, connection: Connection, reason: str) -> None:
-        """Report an unexpected disconnect that no operation result has reported."""
+        """Report that a remote node disconnected unexpectedly, when no operation result shows the failure."""
 
     def answers_again(self, connection: Connection) -> None:
-        """Report that an unreachable node is reachable again."""
+        """Report that a previously unreachable remote node accepts connections again."""
 
     def let_go(self, connection: Connection) -> bool:
-        """Return whether a disconnect is acceptable because the node is in maintenance mode."""
+        """Return whether a remote node is in maintenance mode, so that losing its connection is not a failure."""
 
     def put_down(self, connection: Connection) -> None:
         """Stop the connection resource after a disconnect in maintenance mode, without recording a failure."""
 
     def dropped(self, connection: Connection) -> None:
-        """Fail the requests that were pending on the closed connection."""
+        """Fail the requests that were still pending on a remote node when its connection closed."""
 
 
 @dataclass(slots=True)
@@ -142,7 +145,7 @@ class Connection:
     # -- requests --------------------------------------------------------------------------------------------
 
     def execute(self, asked: ExecuteOperation) -> None:
-        """Queue an operation to run after all earlier ones."""
+        """Queue an operation on the remote connection resource, to run after all earlier ones."""
         self._queue.append(asked)
         self._advance()
 
@@ -158,7 +161,10 @@ class Connection:
         self._advance()
 
     def forget_monitors(self) -> None:
-        """Cancel all monitors after a cleanup. The connection stays up, and the next probe finds it."""
+        """Cancel a remote connection's monitors after a resource cleanup.
+
+        The connection stays up, and the next probe finds it.
+        """
         for token in list(self._monitors):
             self._end_monitor(token)
         if self.phase is Phase.DOWN:
@@ -209,7 +215,7 @@ class Connection:
             self._end(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED)
 
     def _end(self, rc: int, status: int = ExecStatus.DONE, reason: str = "") -> None:
-        """Complete the current operation with the given result."""
+        """Finish the running operation of the remote connection resource, and report its result."""
         asked, self._current = self._current, None
         if asked is not None:
             self._home.done(asked.operation, rc, status, reason, self._began)
@@ -257,7 +263,7 @@ class Connection:
         self._home.look_for_services(self.name, go)
 
     def _connect(self) -> None:
-        """Connect, unless the name or address belongs to another node."""
+        """Connect to the remote node, unless its configured name or address belongs to another node."""
         self._number += 1
         self.phase = Phase.CONNECTING
         if self.ctx.peers.get(self.name) is not None:
@@ -292,7 +298,7 @@ class Connection:
         self.ctx.emit(ConnectRemote(self.name, self._number, self._address, self._port, seconds))
 
     def connected(self, number: int, uptime: float, start_state: str) -> None:
-        """Handle the success of connection attempt `number`."""
+        """Mark the connection to the remote node as established, unless this attempt has been superseded."""
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         known, taken_over = self.ctx.remote(self.name), self._current.operation.action == "migrate_from"
@@ -302,7 +308,7 @@ class Connection:
         self._home.came(self, uptime, start_state, moved=moved)
 
     def ready(self) -> None:
-        """Complete the start operation once the new connection has been announced."""
+        """Report a remote connection's start as successful, once the cluster knows that the node is connected."""
         if self.phase is Phase.UP:
             self._end(OcfCode.OK)
             if self._former:
@@ -327,7 +333,7 @@ class Connection:
 
     @property
     def _waits(self) -> bool:
-        """Whether the connection is waiting for the node to appear at its configured address."""
+        """Whether this node is waiting for the remote node to start listening at its configured address."""
         return self.phase is Phase.DOWN or (self.phase is Phase.UP and self._former)
 
     def _look(self) -> None:
@@ -407,12 +413,15 @@ class Connection:
             self._advance()
 
     def lost(self, number: int, reason: str) -> None:
-        """Handle an unexpected disconnect."""
+        """Handle the unexpected loss of the connection to the remote node."""
         if number == self._number and self.phase in (Phase.UP, Phase.MOVED):
             self._handle_disconnect(reason)
 
     def break_off(self, reason: str, *, told: bool = False) -> None:
-        """Close a connection that has become unusable; `told` means that a monitor already reported the failure."""
+        """Close a connection to a remote node that has become unusable.
+
+        `told` means that a monitor already reported the failure.
+        """
         if self.phase is Phase.UP:
             self.ctx.emit(DisconnectRemote(self.name))
             self._handle_disconnect(reason, told=told)
@@ -465,7 +474,7 @@ class Connection:
         self.ctx.emit(PokeRemote(self.name))
 
     def poked(self) -> None:
-        """Complete the monitors that were waiting for the node's keepalive reply."""
+        """Handle a remote node's keepalive reply by completing the monitor operations that were waiting for it."""
         for token, monitor in list(self._monitors.items()):
             if not monitor.awaited:
                 continue

@@ -67,7 +67,7 @@ class RemoteNodeManager:
     # -- connections as resources ----------------------------------------------------------------------------
 
     def do(self, effect: ExecutorEffect) -> None:
-        """Perform an executor request for a connection resource."""
+        """Run or cancel an operation on a remote connection resource, or unregister the resource."""
         if isinstance(effect, ExecuteOperation):
             name = effect.operation.resource
             connection = self.connections.setdefault(name.lower(), Connection(self.ctx, name, self))
@@ -114,7 +114,7 @@ class RemoteNodeManager:
         connection.ready()
 
     def _ask_for_maintenance(self, name: str) -> None:
-        """Read the node's maintenance state from the CIB, because the DC announces only changes."""
+        """Read from the CIB whether a remote node is in maintenance mode, because the DC announces only changes."""
         self._maintained.pop(name.lower(), None)
 
         def read(rc: int, state: etree._Element | None) -> None:
@@ -163,7 +163,7 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", f"//node_state[@uname={xpath_literal(name)}]/lrm", None, CallOption.XPATH, read)
 
     def dismiss(self, connection: Connection) -> None:
-        """Request the remote node's shutdown on its behalf."""
+        """Ask the cluster to shut a remote node down, as if the node had requested it itself."""
         self._request_shutdown(connection.name)
 
     def try_again(self) -> None:
@@ -192,7 +192,10 @@ class RemoteNodeManager:
             self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
-        """Look up a remote node in the CIB. The cache may be stale, as the removal of a lost node is not announced."""
+        """Query whether the CIB has a remote node's configuration or history, and pass the answer to a callback.
+
+        The controller's node cache may be stale, because the removal of a lost node is not announced.
+        """
         node, bundle = xpath_literal(name), xpath_literal(name.rpartition("-")[0])
         configured = (
             f"//primitive[@id={node}] | //nvpair[@name='remote-node' and @value={node}] | //bundle[@id={bundle}]"
@@ -237,7 +240,10 @@ class RemoteNodeManager:
         return known and (name in self._maintained or name in self._released)
 
     def put_down(self, connection: Connection) -> None:
-        """Stop the connection resource. The node goes offline, and its resources run on until the next start."""
+        """Stop a remote connection resource without stopping the resources on the remote node.
+
+        The node goes offline, and its resources keep running until the connection starts again.
+        """
         self._own.put_down(self._own.state.resources[connection.name])
 
     def dropped(self, connection: Connection) -> None:
@@ -297,7 +303,7 @@ class RemoteNodeManager:
             then()
 
     def _list_broken_connections(self) -> list[Connection]:
-        """Return the connections that were established here and then lost, and that may still cause fencing."""
+        """Return this node's remote connections that failed after being established, and may still cause fencing."""
         found = []
         for connection in self.connections.values():
             resource = self._own.state.resources.get(connection.name)

@@ -1,6 +1,7 @@
-"""Resource operations on a remote node, whose history the connection host maintains.
+"""Execution of resource operations on a remote node, by the cluster node that is connected to it.
 
-See docs/reference/remote.md 2.3 and 5.6. Operations that are pending when the connection ends count as failed.
+That cluster node also maintains the operation history. Operations that are pending when the connection ends count as
+failed. See docs/reference/remote.md 2.3 and 5.6.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ _NOT_CONNECTED = "Not connected to remote executor"
 
 
 class RemoteExecutor(NodeExecutor):
-    """Runs operations on one remote node. `fetch(agent)` reads metadata from the agent's copy on this node."""
+    """Runs resource operations on one remote node.
+
+    The `fetch` callback reads an agent's metadata from the copy installed on this cluster node.
+    """
 
     def __init__(self, context: Context, node: str, fetch: Callable[[AgentId], None]) -> None:
         super().__init__(context, node, node)
@@ -35,7 +39,7 @@ class RemoteExecutor(NodeExecutor):
         self._early: list[Operation] | None = None  # results received before the history was loaded
 
     def begin(self) -> None:
-        """Reset the resource state for a new connection."""
+        """Discard the recorded state of a remote node's resources when a new connection to it is established."""
         self.state, self.connected = ExecutorState(), True
 
     def adopt_history(self, history: etree._Element | None) -> None:

@@ -235,7 +235,7 @@ class Scheduling:
             self.ctx.raise_input("PE_SUCCESS", decision)
 
     def execute(self, decision: Decision) -> None:
-        """Start the transition that was computed."""
+        """Pass the transition that the scheduler computed to the transition engine for execution."""
         transition = decision.transition
         unheard = self.standing.decided(transition)
         self.te.start(transition, self._failed_probes.unstarted(transition.actions.values()), decision.second)
@@ -252,7 +252,7 @@ class Scheduling:
         self.ctx.raise_input("NODE_JOIN")
 
     def retry(self) -> None:
-        """Invoke the scheduler again after a delay has ended."""
+        """Run the scheduler after a postponement, when the retry timer expires."""
         if self.ctx.state is State.PE:
             self.invoke()
         elif self.ctx.state is State.TE and self.te.graph.complete:

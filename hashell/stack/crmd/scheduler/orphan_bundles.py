@@ -48,7 +48,7 @@ def compile_bundle_pattern(bundle: str) -> re.Pattern[str]:
 
 
 def _has_active_orphans(cib: etree._Element, known: etree._Element, now: etree._Element | None) -> bool:
-    """Return whether a part of the bundle's old definition is active but missing from the current one."""
+    """Return whether a bundle that was deleted or scaled down still has removed replicas running."""
     kept = 0 if now is None else len(list(list_bundle_nodes(now)))
     if now is not None and (
         known.find("network[@ip-range-start]") is None or kept >= len(list(list_bundle_nodes(known)))
@@ -63,7 +63,10 @@ def _has_active_orphans(cib: etree._Element, known: etree._Element, now: etree._
 
 
 def _restore_stopped(resources: etree._Element, bundle: etree._Element) -> None:
-    """Add a stopped copy of the bundle, hiding resources that reuse its ids, such as its former primitive."""
+    """Put a deleted bundle back into the scheduler input with `target-role=Stopped`.
+
+    Resources that reuse its ids, such as its former primitive, are removed from the input.
+    """
     names = {element.get("id") for element in bundle.iter("bundle", "primitive")}
     for element in list(resources):
         if names & {each.get("id") for each in element.iter()}:

@@ -23,7 +23,7 @@ _HISTORY_TAGS: Final = frozenset({"cib", "status", "node_state", "lrm", "lrm_res
 
 @dataclass(frozen=True, slots=True)
 class AbortReason:
-    """A CIB change that aborts the transition; `text` is the reason."""
+    """A CIB change that aborts the running transition, with a description of the reason."""
 
     text: str
 
@@ -49,9 +49,10 @@ Finding = AbortReason | Result | Removed
 
 
 def analyze_diff(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
-    """Return the results and deletions in a v2 patchset, up to and including the first abort reason.
+    """Return the operation results and history deletions in a CIB diff (v2 patchset).
 
-    `expected_down(node_id)` returns whether a node's departure is expected. `busy` means that actions are pending.
+    The list ends with the first change that aborts the transition, if any. `expected_down(node_id)` returns whether a
+    node's departure is expected. `busy` means that actions are pending.
     """
     found: list[Finding] = []
     for change in diff.iterchildren("change"):

@@ -17,7 +17,10 @@ _PAUSE: Final = 1.0
 
 
 class Backoff:
-    """The end times of recent failed transitions, in monotonic seconds."""
+    """Delays the next scheduler run when transitions keep failing.
+
+    It stores the end times of recent failed transitions, in monotonic seconds.
+    """
 
     def __init__(self) -> None:
         self._failures: deque[float] = deque(maxlen=_MANY)

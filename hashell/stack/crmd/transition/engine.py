@@ -69,7 +69,7 @@ class TransitionEngine:
         self._limit = 0
 
     def take_over(self, uuid: str) -> None:
-        """Activate the engine on becoming DC; its transition keys will carry `uuid`."""
+        """Activate the transition engine when this node becomes DC, and set the UUID for its transition keys."""
         if not self.active:
             self.uuid, self.active = uuid, True
 
@@ -134,7 +134,10 @@ class TransitionEngine:
         self.active = False
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
-        """Stop firing actions below `priority`, or request a new transition if none is running."""
+        """Abort the running transition, or request a new one if none is running.
+
+        Actions below the given priority are no longer started.
+        """
         if not self.active or self.ctx.state in _DEAF_STATES:
             return
         if self.graph.complete:
@@ -191,7 +194,7 @@ class TransitionEngine:
         return any(not (action.removes_node or (fences and action.is_fence_device)) for action in pending)
 
     def owns(self, action: Action) -> bool:
-        """Whether the action belongs to the present transition and is still to be confirmed."""
+        """Return whether an action belongs to the running transition and has not finished yet."""
         return not self.graph.complete and not action.confirmed and self.graph.actions.get(action.id) is action
 
     def _has_pending_probes(self, node: str) -> bool:
@@ -371,7 +374,10 @@ class TransitionEngine:
         self.advance()
 
     def expects_down(self, peer: Peer) -> bool:
-        """Return whether the node was ordered to shut down or was fenced since it last arrived."""
+        """Return whether a node is expected to leave, because it was fenced or ordered to shut down.
+
+        This holds until the node returns to the cluster.
+        """
         return self.has_dismissed(peer.name)
 
     def has_dismissed(self, node: str) -> bool:
@@ -379,11 +385,11 @@ class TransitionEngine:
         return node.lower() in self._dismissed
 
     def fenced(self, target: str) -> None:
-        """Expect the departure of a fenced node."""
+        """Record that a node was fenced, so that its departure from the cluster counts as expected."""
         self._dismissed[target.lower()] = None
 
     def node_came(self, node: str) -> None:
-        """Stop expecting the departure of a node that has returned."""
+        """Clear the record that a node was fenced or shut down, because it has returned to the cluster."""
         self._dismissed.pop(node.lower(), None)
 
     def remote_came(self, node: str) -> None:

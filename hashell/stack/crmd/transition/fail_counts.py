@@ -16,7 +16,7 @@ _LEAVING = 10.0
 
 
 class PendingFailCounts:
-    """The fail count updates and deletions in transit. Times are monotonic seconds."""
+    """Tracks requested fail count changes that have not reached the CIB yet. Times are monotonic seconds."""
 
     def __init__(self) -> None:
         self.cost = 0.0  #: seconds that the last computation took
@@ -41,13 +41,13 @@ class PendingFailCounts:
         ]
 
     def expect_deletion(self, node_id: str, resource: str, now: float) -> None:
-        """Await the deletion of a resource's fail counts on a node."""
+        """Make the scheduler wait until a resource's fail counts on a node have been deleted from the CIB."""
         for node, name, place in self._there:
             if node == node_id and name.startswith(f"fail-count-{resource}#"):
                 self._leaving[place] = now
 
     def changed(self, diff: etree._Element) -> None:
-        """Stop awaiting the updates and deletions that a CIB diff contains."""
+        """Stop waiting for the pending fail count changes that a CIB diff shows as done."""
         if self._coming:
             for pair in diff.iter("nvpair"):
                 self._coming.pop(pair.get("name") or "", None)
@@ -59,7 +59,7 @@ class PendingFailCounts:
 
     @property
     def deadline(self) -> float:
-        """The time after which no fail count is awaited any longer."""
+        """The time at which the scheduler stops waiting for fail count changes to reach the CIB."""
         updates = self._since + min(max(self.cost, _LEAST), _MOST)
         return max([updates, *(since + _LEAVING for since in self._leaving.values())])
 

@@ -147,7 +147,7 @@ class Action:
 
     @property
     def resource(self) -> etree._Element | None:
-        """The resource element inside a resource action."""
+        """The XML element that defines the resource this action operates on, or None."""
         return next((c for c in self.element if c.tag in ("primitive", "group", "clone", "bundle")), None)
 
     @property
@@ -158,7 +158,7 @@ class Action:
 
 @dataclass(slots=True)
 class Synapse:
-    """Actions that fire together after their inputs."""
+    """A transition graph entry: actions that start together once their prerequisite actions have finished."""
 
     id: int
     priority: int
@@ -183,7 +183,7 @@ class Synapse:
 
     @property
     def lane(self) -> Lane:
-        """The queue key shared by all synapses that are subject to the same job limits."""
+        """A key that groups this synapse with others that count against the same per-node job limits."""
         return tuple(
             (a.counted_as, *a.charged_nodes)
             if a.kind == "rsc_op" and not a.is_migration
@@ -194,7 +194,10 @@ class Synapse:
 
 @dataclass(slots=True)
 class Transition:
-    """A graph in execution. `cluster_delay` and `stonith_timeout` in seconds."""
+    """A transition graph and the progress of its execution.
+
+    `cluster_delay` and `stonith_timeout` are in seconds.
+    """
 
     id: int
     synapses: list[Synapse]
@@ -242,7 +245,7 @@ class Transition:
         return [s for s in self.synapses if not s.confirmed and not s.failed]
 
     def followers(self) -> dict[int, list[int]]:
-        """Map each action id to the ids of the actions that have it as an input."""
+        """Map each action id to the ids of the actions that directly depend on it."""
         found: dict[int, list[int]] = {}
         for synapse in self.synapses:
             for number in synapse.inputs:
@@ -265,7 +268,10 @@ class Transition:
             self.completion, self.abort_reason = completion, reason
 
     def prioritize(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
-        """Sort the synapses: `urgent` starts, ordinary actions, monitors and fence devices, then `failing` resources.
+        """Sort a transition's synapses so that the most important actions run first.
+
+        The order is: starts of `urgent` resources, ordinary actions, monitors and fence devices, then actions of
+        `failing` resources.
 
         Overloaded nodes run one action at a time. The next service then matters more than a recurring monitor, or a
         fence device, which works without being started. A failure aborts the transition, so a resource that always
@@ -331,7 +337,10 @@ class Transition:
         return 0 < self.batch_limit <= sum(a.counts_toward_limit for a in self._pending.values())
 
     def _never_fires(self, synapse: Synapse) -> bool:
-        """Return whether a ready synapse is to be skipped: already handled, held back, aborted or after a failure."""
+        """Return whether a transition graph synapse must be skipped although its prerequisites have finished.
+
+        This applies if it was already handled, is delayed, is cut off by an abort, or depends on a failed action.
+        """
         if synapse.executed or synapse.confirmed or synapse.failed:
             return True
         if self.held and any(action.id in self.held for action in synapse.actions):
@@ -362,7 +371,7 @@ class Transition:
                 self._now_ready(place, synapse)
 
     def fail(self, action: Action) -> Synapse:
-        """Mark an action failed; its dependents are not fired, unless of infinite priority."""
+        """Mark an action as failed, so that actions depending on it are skipped unless their priority is INFINITY."""
         action.failed = True
         for place in self._waiting.get(action.id, ()):
             self.synapses[place].in_vain = self.synapses[place].priority < INFINITY

@@ -25,7 +25,7 @@ _FOUND = frozenset({OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED})
 
 
 class Results:
-    """Matches results with the actions of the transition that asked for them."""
+    """Matches incoming operation results with the transition actions that requested them."""
 
     def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
@@ -60,9 +60,9 @@ class Results:
         self._handle_action_result(action, node_id, element, key, rc)
 
     def _will_be_reported_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
-        """Return whether a result is a successful failover plan start that the current transition also requests.
+        """Return whether a node will report this operation result a second time, for the current transition.
 
-        The node will then report the result again for the transition's own action.
+        This happens when a precomputed failover plan successfully started a resource that the transition also starts.
         """
         return (
             key.uuid == FAILOVER_PLAN_UUID
@@ -132,7 +132,10 @@ class Results:
         self.te.restart("Change in recurring result" if interval else "Old event")
 
     def removed(self, finding: Removed) -> bool:
-        """Confirm the cancel action for a deleted history entry, and return whether there is one."""
+        """Complete a recurring operation's cancel action when its history entry is deleted from the CIB.
+
+        Return whether the transition has such an action.
+        """
         for action in self.te.graph.actions.values():
             if action.task == "cancel" and action.node_id == finding.node_id and action.key == finding.key:
                 if not action.confirmed:
@@ -142,7 +145,7 @@ class Results:
         return False
 
     def take(self, found: list[Finding]) -> None:
-        """Process the results, deletions and abort reasons found in a CIB diff."""
+        """Apply the operation results, history deletions and abort reasons from a CIB diff to the transition."""
         for finding in found:
             if isinstance(finding, AbortReason):
                 self.te.restart(finding.text)
@@ -152,7 +155,7 @@ class Results:
                 self.te.restart("Resource operation removal")
 
     def acknowledged(self, message: etree._Element) -> None:
-        """Process the results in a node's direct acknowledgement."""
+        """Process the operation results that a node sent directly to the DC instead of through the CIB."""
         state = payload(message)
         for element in state.iter("lrm_rsc_op") if state is not None else ():
             self.record(state.get("id", "") if state is not None else "", element)
@@ -189,5 +192,8 @@ class Results:
 
 
 def _is_copy(element: etree._Element) -> bool:
-    """Return whether this is the `_last_0` entry, which duplicates a failure entry and must not be counted again."""
+    """Return whether an operation history entry is a resource's last-operation record (`*_last_0`).
+
+    A failure is also recorded in an entry of its own, and must not be counted twice.
+    """
     return (element.get("id") or "").endswith("_last_0")

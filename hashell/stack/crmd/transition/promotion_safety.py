@@ -29,7 +29,7 @@ class PendingNode:
 
 
 def find_pending_nodes(cib: etree._Element) -> list[PendingNode]:
-    """Return the pending nodes in a scheduler input."""
+    """Return the nodes that a scheduler input shows as cluster members that have not yet joined the DC."""
     found = []
     for state in filter(is_joining, cib.iterfind("status/node_state")):
         histories = state.findall("lrm/lrm_resources/lrm_resource")
@@ -41,7 +41,10 @@ def find_pending_nodes(cib: etree._Element) -> list[PendingNode]:
 
 
 def unsafe_promotions(graph: Transition, waiting: list[PendingNode]) -> list[Action]:
-    """Return the promotions that must wait for the pending nodes, ignoring nodes that the graph fences first."""
+    """Return the promotions that must wait because the resource may be promoted on a node that has not joined.
+
+    Nodes that the transition fences first are ignored.
+    """
     fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
     staying = [node for node in waiting if node.name not in fenced]
     promotions = filter(_promotes, graph.actions.values()) if staying else ()

@@ -49,7 +49,10 @@ class NodeLoad:
     limit: int = 0
 
     def jobs(self, otherwise: int = 1) -> int:
-        """Return the job limit at this load level. `otherwise` is the maximum if the node reported none."""
+        """Return how many operations the node may run in parallel at its current load.
+
+        `otherwise` is the maximum to assume if the node reported none.
+        """
         limit = self.limit or otherwise
         if self.mode is Mode.NONE:
             return max(1, limit)
@@ -58,7 +61,10 @@ class NodeLoad:
         return max(1, limit // 4) if self.mode is Mode.MEDIUM else 1
 
     def describe_limit(self) -> str:
-        """Describe the job limit for the node's log, so that a throttled start does not appear to be lost."""
+        """Return a log message with this node's limit on parallel operations, and whether high load lowered it.
+
+        Without it, a throttled start would appear to be lost.
+        """
         if self.jobs() == self.limit:
             return f"this node runs up to {self.limit} operations in parallel"
         return (
@@ -76,11 +82,11 @@ class LoadReporter:
         self._told = False
 
     def joined(self) -> None:
-        """Resend the load at the next measurement, because a new DC may not have received it."""
+        """Make this node report its load again at the next measurement, because a new DC may not know it."""
         self._told = False
 
     def report_load(self, load: NodeLoad) -> None:
-        """Broadcast a load measurement, unless the peers already have the same one."""
+        """Broadcast this node's load level and job limit, unless its peers already have these values."""
         if load != self._load:
             self.ctx.log("info" if load.jobs() == load.limit else "notice", load.describe_limit())
         elif self._told:
@@ -92,13 +98,16 @@ class LoadReporter:
 
 @dataclass(slots=True)
 class Throttle:
-    """The job limits that the DC applies. `local_limit` is the default for nodes that reported none."""
+    """The DC's limits on parallel operations per node, based on the load that each node reports.
+
+    `local_limit` is the default for nodes that reported no limit.
+    """
 
     local_limit: int = 4
     nodes: dict[str, NodeLoad] = field(default_factory=dict)
 
     def said(self, node: str, mode: str | None, limit: str | None) -> None:
-        """Record a node's throttle message. An unknown mode counts as low load."""
+        """Record the load level and job limit that a node reported. An unknown level counts as low load."""
         number = integer(mode, 1)
         found = next((m for m in Mode if m == number), Mode.LOW)
         self.nodes[node.lower()] = NodeLoad(found, max(0, integer(limit)))
@@ -120,10 +129,10 @@ class Throttle:
         return limit
 
     def allows(self, action: Action, charges: Mapping[str, Mapping[int, Action]], migration_limit: int) -> bool:
-        """Return whether the action fits its nodes' job and migration limits, given the running jobs in `charges`.
+        """Return whether an action can start without exceeding its nodes' limits on parallel jobs and migrations.
 
-        Fence devices are counted separately, because a slow one would delay every resource. So are remote connections,
-        which run no agent and may number in the hundreds.
+        `charges` has the running jobs of each node. Fence devices are counted separately, because a slow one would
+        delay every resource. So are remote connections, which run no agent and may number in the hundreds.
         """
         if action.kind != "rsc_op":
             return True

@@ -68,7 +68,10 @@ class CommonToken:
             self._choose(now)
 
     def tick(self, needed: int, alarms: int, now: float) -> None:
-        """Announce this node's required timeout (ms) if it changed, and update the common one. Call periodically."""
+        """Announce the token timeout (ms) that this node needs if it changed, and update the cluster-wide value.
+
+        Call periodically.
+        """
         node, said = self.node, (needed, alarms)
         if node.has_room() and not node.synchronising and said != self._said:
             self._said = said
@@ -116,7 +119,10 @@ class CommonToken:
 
 
 def _decode(data: bytes) -> tuple[int, int] | None:
-    """Parse an announcement into (timeout in ms, false alarm count), or return None if it is invalid."""
+    """Parse a node's message into its required token timeout (ms) and how often it was wrongly declared lost.
+
+    Return None if the message is invalid.
+    """
     try:
         told = json.loads(data[:_MAX_MESSAGE_BYTES])
         needed, alarms = told["token_ms"], told["alarms"]

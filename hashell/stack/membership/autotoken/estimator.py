@@ -19,9 +19,10 @@ _DAY = 24  #: hours
 
 
 class TokenEstimator:
-    """The requested token timeouts and false alarms of the last day, keyed by Unix hour so that they survive restarts.
+    """Estimates the token timeout that this node needs, from the last day's delays and false loss detections.
 
-    `file` is the timeout in corosync.conf, which applies for a day if there is no stored history.
+    The history is keyed by Unix hour, so that it survives restarts. `file` is the timeout in corosync.conf, which
+    applies for a day if there is no stored history.
     """
 
     def __init__(self, file: int, now: float, remembered: str = "") -> None:
@@ -31,11 +32,14 @@ class TokenEstimator:
             self._asked[int(now // _HOUR)] = file
 
     def late(self, seconds: float, rotation: float, now: float) -> None:
-        """Update the estimate from the recent scheduling latency and the token rotation time, both in seconds."""
+        """Update the required token timeout from the measured scheduling latency and token rotation time (seconds)."""
         self._request(1000 * (_LATE * seconds + _ROUNDS * rotation), now)
 
     def false_alarm(self, token: float, now: float) -> None:
-        """Raise the estimate after this node was wrongly declared lost under a timeout of `token` seconds."""
+        """Raise the required token timeout after this node was wrongly declared lost.
+
+        `token` is the timeout that was in force, in seconds.
+        """
         self._expire(now)
         factor = _AGAIN if self._alarms else _ONCE
         hour = int(now // _HOUR)
@@ -52,7 +56,7 @@ class TokenEstimator:
         return sum(self._alarms.values())
 
     def text(self) -> str:
-        """Serialize the history as JSON for storage."""
+        """Serialize the last day's token timeout history as JSON for storage."""
         return json.dumps({"asked": self._asked, "alarms": self._alarms})
 
     def _request(self, wanted: float, now: float) -> None:
@@ -61,7 +65,7 @@ class TokenEstimator:
         self._asked[hour] = max(stepped, self._asked.get(hour, 0))
 
     def _expire(self, now: float) -> None:
-        """Drop entries older than a day, and future entries left by a clock that was set back."""
+        """Drop token timeout history that is over a day old, or is in the future because the clock was set back."""
         hour = int(now // _HOUR)
         for known in (self._asked, self._alarms):
             for other in [other for other in known if not hour - _DAY <= other <= hour]:
@@ -69,7 +73,10 @@ class TokenEstimator:
 
 
 def _read(text: str) -> tuple[dict[int, int], dict[int, int]]:
-    """Parse the stored requests and false alarms. Both are empty if the text is damaged."""
+    """Parse the saved hourly history of required token timeouts and of false node loss detections.
+
+    Both mappings are empty if the JSON is damaged.
+    """
     try:
         told = json.loads(text)
         asked, alarms = ({int(hour): int(told[name][hour]) for hour in told[name]} for name in ("asked", "alarms"))

@@ -1,4 +1,7 @@
-"""cfg: administrative requests that reach every member: reload, kill, shutdown (docs/reference/totem.md 5.7)."""
+"""Corosync's cfg service, which sends reload, kill and shutdown requests to all members.
+
+See docs/reference/totem.md 5.7.
+"""
 
 from __future__ import annotations
 
@@ -56,9 +59,9 @@ class Cfg:
         self.send(m.Reload(self.me, client).encode())
 
     def change_key(self, phase: int = ACTIVATE) -> None:
-        """Announce a phase of the key rotation that follows a reload.
+        """Multicast a step of the authkey rotation that follows a reload of corosync.conf.
 
-        Each node switches when its own announcement is delivered, because all other nodes have reloaded by then.
+        Each node switches keys when its own message is delivered, because all other nodes have reloaded by then.
         """
         self.send(m.ChangeKey(phase).encode())
 

@@ -1,4 +1,4 @@
-"""cmap: the typed key store of a node, its trackers, and the agreement on config_version.
+"""Corosync's cmap service: a node's typed key-value store, change notifications and config_version check.
 
 See docs/reference/totem.md 5.3, 6.4.
 """
@@ -89,7 +89,7 @@ class Cmap:
     # ------------------------------------------------------------------ store
 
     def put(self, name: str, value: CmapValue) -> None:
-        """Store a value without access checks, and notify trackers if it changed."""
+        """Set a cmap key without access checks, and notify subscribed clients if its value changed."""
         old = self.values.get(name)
         if old == value:
             return
@@ -261,7 +261,7 @@ class Cmap:
             self.out.append(Exit(EXIT_VERSION))
 
     def sync_abort(self) -> None:
-        """Do nothing: the next `sync_init` resets the state."""
+        """Ignore an aborted membership synchronisation, because the next one starts from scratch."""
 
 
 def is_read_only(name: str) -> bool:

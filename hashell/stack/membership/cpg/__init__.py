@@ -1,1 +1,1 @@
-"""Closed process groups."""
+"""Corosync's closed process groups (CPG): ordered multicast between processes on cluster nodes."""

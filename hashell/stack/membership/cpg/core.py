@@ -135,7 +135,7 @@ class Cpg:
         )
 
     def _retract_if_absent(self, pid: int, group: bytes) -> None:
-        """Announce a leave if the ring lists a local process that is not actually in the group."""
+        """Announce that a local process has left a CPG group, if it is listed as a member but has no client there."""
         if not self._has_active_client(pid, group) and (pid, group) not in self._going:
             self._send_leave(group, pid, Reason.PROCDOWN)
 

@@ -33,7 +33,7 @@ class Joinlist(Message):
 
 
 class Mcast(Message):
-    """A client's message; `conn` is its connection at node `source`."""
+    """A message that a CPG client multicasts to its group. `source` and `conn` are its node and connection."""
 
     ID = 0x20003
     group: bytes = at(16, CPG_NAME)

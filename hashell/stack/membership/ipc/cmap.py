@@ -84,7 +84,10 @@ class CmapService(Service):
         connection.respond(request.ack())
 
     def _run_key_trigger(self, name: str) -> None:
-        """Run the action that setting this key triggers, if any (docs/reference/totem.md 6.4)."""
+        """Carry out the side effect of setting a special cmap key, such as `runtime.force_gather`.
+
+        See docs/reference/totem.md 6.4.
+        """
         node, store = self.node, self.node.cmap
         if name == "quorum.cancel_wait_for_all" and store.number_of(name) and node.votes:
             self.host.perform(node.call(node.votes.cancel_wait_for_all))

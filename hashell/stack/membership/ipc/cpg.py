@@ -75,7 +75,7 @@ class CpgService(Service):
                 self._iterate(client, connection, request)
 
     def _confirm(self, connection: Connection, request: Request, effects: list[Effect]) -> None:
-        """Acknowledge a request, then execute its effects, so that the reply precedes the resulting events."""
+        """Acknowledge a CPG client's request before sending the events it caused, so that the reply arrives first."""
         connection.respond(request.ack())
         self.host.perform(effects)
 

@@ -57,7 +57,7 @@ class Service:
         await self.server.close()
 
     def handle(self, client: int, connection: Connection, request: Any) -> None:
-        """Answer one request. Raises Refused to answer with its code."""
+        """Answer one IPC request. Raises Refused to send the client an error code instead."""
         raise NotImplementedError
 
     def opened(self, client: int) -> None:

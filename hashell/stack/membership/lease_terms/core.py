@@ -103,10 +103,10 @@ class RingLease:
                 self.lease.repeat()
 
     def after_packet(self, arrival: float, raw: float) -> None:
-        """Renew the lease if the packet just processed was a token.
+        """Renew this node's fencing lease if the packet just processed was the Totem token.
 
-        Both `arrival` and `raw` were read before processing. The lease must not time a node's loss from a later point
-        than the ring does, or the new membership would be reported before the expired leases are known.
+        Both timestamps must be taken before the packet is processed. With later ones, a node's loss would be reported
+        before its lease is known to have expired.
         """
         totem = self.node.totem
         if totem.rotations == self._rotations:
@@ -131,7 +131,10 @@ class RingLease:
             self._announce_terms()
 
     def beat(self) -> None:
-        """Refresh the filter's deadline. Call as often as possible; see `Gate.until`."""
+        """Write the fencing lease's deadline to the kernel's packet filter again.
+
+        Call as often as possible, because a deadline that is not refreshed expires slightly early.
+        """
         if self.lease.closed:
             self.gate.until(self.lease.until())
 
@@ -198,7 +201,10 @@ class RingLease:
         self.perform(node.call(lambda: node.cpg.mcast(CLIENT, encode(terms))))
 
     def _should_announce(self) -> bool:
-        """Return whether to announce terms: this node wants or holds a lease, or the lease group has members."""
+        """Return whether this node should announce its fencing lease settings to its peers.
+
+        It should if it wants or holds a lease, or if any node has joined the process group for leases.
+        """
         return self.wanted or self.lease.closed or bool(self.node.cpg.membership(GROUP))
 
     def _deliver(self, effect: DeliverCpg, raw: float) -> None:
@@ -220,7 +226,7 @@ class RingLease:
             self.gate.left_out()
 
     def _settle(self) -> None:
-        """Mark this node's latest terms as confirmed once every member has received them."""
+        """Mark this node's latest fencing lease announcement as confirmed once every member has received it."""
         assert self._heard_here is not None
         ring, place, number = self._heard_here
         totem = self.node.totem

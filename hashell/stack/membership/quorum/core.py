@@ -56,10 +56,10 @@ class Quorum:
             self.out.append(QuorumChanged(True, self.ring, self.members))
 
     def sync_abort(self) -> None:
-        """Do nothing: this service has nothing to roll back."""
+        """Ignore an aborted membership synchronisation, because the quorum service has nothing to roll back."""
 
     def verdict(self, quorate: bool) -> None:
-        """Record the provider's quorum decision and notify clients, even if it has not changed."""
+        """Record whether the partition has quorum, and notify clients even if that has not changed."""
         if quorate != self.quorate:
             kind = (
                 "primary component and will provide service."

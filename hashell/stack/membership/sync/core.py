@@ -36,7 +36,10 @@ class SyncService(Protocol):
 
 
 class Sync:
-    """State of one synchronisation. `send` multicasts to the sync group; `finished` is called at the end."""
+    """Synchronises the Corosync services across nodes after a membership change.
+
+    `send` multicasts to the sync group, and `finished` is called at the end.
+    """
 
     def __init__(
         self, services: Sequence[SyncService], send: Callable[[bytes], None], finished: Callable[[], None]
@@ -60,7 +63,10 @@ class Sync:
         self._early = []
 
     def begin(self, trans: tuple[int, ...], members: tuple[int, ...], ring: RingId) -> None:
-        """Start synchronising a new ring. `trans` is the last transitional membership."""
+        """Start synchronising the Corosync services' state among the members of a new ring.
+
+        `trans` is the transitional membership: the nodes that remain from this node's previous ring.
+        """
         if self.running:
             self.abort()
         self.running = True
@@ -109,7 +115,7 @@ class Sync:
                 self._start_step(0)
 
     def poke(self) -> None:
-        """Retry the current step if its service was not yet ready to send its state."""
+        """Retry synchronising the current Corosync service, if it was not yet ready to send its state."""
         if self.running and self._index >= 0 and not self._processed:
             self._process()
 

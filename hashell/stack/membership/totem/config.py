@@ -59,12 +59,15 @@ class TotemConfig:
 
     @property
     def patience(self) -> float:
-        """The grace period for unresponsive nodes once a majority of the ring has answered."""
+        """The seconds that a forming ring still waits for unresponsive nodes once a majority has answered."""
         return self.shorter_patience or compute_grace(self.token, len(self.members))
 
     @property
     def grace_join_interval(self) -> float:
-        """The join interval during the grace period, shortened so that peers hear this node before excluding it."""
+        """The seconds between Totem join messages while a forming ring waits for its last unresponsive nodes.
+
+        The interval is shortened so that peers hear this node before they would exclude it.
+        """
         joins = max(_JOINS, min(_GRACE_JOINS, _ALL_JOINS // len(self.members)))
         return min(self.join, self.patience / joins)
 
@@ -75,7 +78,10 @@ class TotemConfig:
 
     @property
     def sync_timeout(self) -> float:
-        """How long the services of a new ring may take to synchronise. That includes the wait for `silence`."""
+        """The seconds that the Corosync services may take to synchronise after a membership change.
+
+        This includes the delay before a lost node is reported.
+        """
         longer_silence = 0.0 if self.takes_shortcuts else self.consensus
         return self.token + self.consensus + longer_silence + self.sync_patience
 

@@ -135,9 +135,10 @@ class Totem(Recovery):
             self._log("notice", f"Token has not been received in {waited} ms ")
 
     def refused(self, nodeid: int) -> None:
-        """Exclude a node at once because its port is unreachable, which usually means that its ring daemon has ended.
+        """Exclude a node at once when its UDP port is unreachable, as its membership daemon has probably exited.
 
-        A firewall gives the same answer for a node that still runs, so this counts as a shortcut.
+        A firewall gives the same answer for a running node, so this is done only if the settings allow exclusion before
+        the consensus timeout.
         """
         if not self.started or nodeid in self.failed_list or not self.config.takes_shortcuts:
             return
@@ -312,9 +313,9 @@ class Totem(Recovery):
         return set(join.proc) == set(self.proc_list) and set(join.failed) == set(self.failed_list)
 
     def _record_agreement(self, join: Join) -> None:
-        """Count a matching join towards consensus, and commit once all nodes agree.
+        """Record that a node's join message agrees with the proposed membership; form the ring once all agree.
 
-        The join that started this gathering counts too, because its sender repeats it only after a join timeout.
+        The message that started the GATHER state counts too, because its sender repeats it only after a join timeout.
         """
         if join.nodeid:
             merge_into(self.consensus, [join.system_from])
@@ -324,10 +325,11 @@ class Totem(Recovery):
             self._start_grace_period()
 
     def _start_grace_period(self) -> None:
-        """Start the grace period for unresponsive nodes once majorities of the old ring and the cluster agree.
+        """Start a short timer for excluding unresponsive nodes, once a majority agrees on the new membership.
 
-        One node doing this is enough, because Corosync members adopt its failed list. A minority gains nothing from it
-        and may itself be faulty, so it waits for the full consensus timeout.
+        It must be a majority of both the old ring and the cluster. One node doing this is enough, because Corosync
+        members adopt its list of failed nodes. A minority gains nothing from it and may itself be faulty, so it waits
+        for the full consensus timeout.
         """
         if self.state is not State.GATHER or self.hurried or not self.config.takes_shortcuts:
             return

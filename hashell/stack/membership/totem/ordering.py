@@ -80,7 +80,10 @@ class Ordering(RingState):
         return 0 < (seq - self.last_released) & MASK < QUEUE_SLOTS
 
     def _is_peer(self, sender: int) -> bool:
-        """Return whether `sender` is another ring member. This node's own frames are already stored."""
+        """Return whether a packet's sender is another member of the current or forming ring.
+
+        This node is excluded because it has already stored the packets that it sent.
+        """
         return sender != self.me and (sender in self.memb_list or sender in self.new_memb_list)
 
     def _handle_foreign_sender(self, sender: int) -> None:

@@ -1,7 +1,7 @@
-"""The totemsrp packets: fields to bytes and back (docs/reference/totem.md 1.1 and 1.2).
+"""Encoding and decoding of Totem single ring protocol packets (docs/reference/totem.md 1.1 and 1.2).
 
-All integers are little-endian; a packet of the opposite byte order is refused, because the synchronisation of
-services cannot be done across byte orders anyway (section 5.1). Control messages tolerate trailing bytes.
+All integers are little-endian. A packet of the opposite byte order is refused, because services cannot synchronise
+across byte orders anyway (docs/reference/totem.md 5.1). Control messages tolerate trailing bytes.
 """
 
 from __future__ import annotations

@@ -61,9 +61,10 @@ class Recovery(Ordering):
         self.trc = self.pbl = self.cbl = 0
 
     def _is_successor_gathering(self) -> bool:
-        """Return whether the commit token is addressed to a node that is still gathering.
+        """Return whether the next node to receive the commit token is still in Totem's GATHER state.
 
-        This node sends no more joins, so a successor that missed them will exclude it when the grace period ends.
+        This node has stopped sending join messages, so a next node that missed them will exclude it as unresponsive
+        when the grace period ends.
         """
         return self.state is State.COMMIT and self.token_target != self.ring_id.rep
 

@@ -95,7 +95,10 @@ class UpperLayer(Protocol):
         """Receive one frame from `nodeid`, in total order."""
 
     def transitional(self, members: tuple[int, ...], left: tuple[int, ...], ring: RingId) -> None:
-        """Receive the members that remain from the old ring. Frames belong to that ring until `regular` is called."""
+        """Handle Totem's transitional configuration: the members of the old ring that remain in the new one.
+
+        Messages delivered until `regular` is called still belong to the old ring.
+        """
 
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
         """Receive the membership of the new ring."""
@@ -281,7 +284,7 @@ class RingState:
             self._cancel(name)
 
     def _merge_node_lists(self, nodes: Sequence[int], failed: Sequence[int] = ()) -> None:
-        """Merge a peer's processor and failed lists into the local ones.
+        """Merge the lists of known and failed nodes from a peer's join message into this node's lists.
 
         Unknown ids are kept, because the peer may have a newer nodelist. If they outnumber the configured nodes, growth
         is implausible and they count as failed at once, which saves a consensus timeout. When the lists overflow, all

@@ -13,7 +13,10 @@ from hashell.stack.membership.totem.ring_state import State
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """In `state`, `event` leads to `next` and causes the action `what`. `reason` is the gather reason, or -1."""
+    """One row of Totem's state table: a state, an event, the next state and the action taken.
+
+    `reason` is the code that Corosync logs on entering the GATHER state, or -1.
+    """
 
     state: State
     event: str

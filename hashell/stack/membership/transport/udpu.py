@@ -151,7 +151,7 @@ class UdpuTransport:
                 self._deliver(data, address)
 
     def _handle_unreachable(self, address: str) -> None:
-        """Handle a port-unreachable error, and report the node if a second one confirms it.
+        """Handle an ICMP port-unreachable error, and report the peer as down if a second error confirms it.
 
         The check resends the last packet, which is safe because receivers ignore duplicates.
         """
@@ -172,7 +172,10 @@ class UdpuTransport:
             self._send_to(target, self._last[target])
 
     def accepts_source(self, data: bytes, address: str) -> bool:
-        """Return whether to accept a datagram from this address. Rejected ones are reported to `garbage`."""
+        """Return whether a datagram passes the check of its source address and node id against the nodelist.
+
+        Rejections are reported through the `garbage` callback.
+        """
         if not self._block:
             return True
         nodes = self._owners.get(address)

@@ -1,1 +1,1 @@
-"""Votes and quorum."""
+"""Corosync's votequorum service, which counts votes to decide whether a partition has quorum."""

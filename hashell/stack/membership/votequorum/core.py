@@ -36,7 +36,10 @@ _DEVICE_SYNC = "votequorum.device_sync"
 
 
 class VoteQuorum:
-    """The vote table of one node. `verdict` notifies the quorum service; `publish` writes runtime.votequorum keys."""
+    """Tracks every node's votes, and decides whether this node's partition has quorum.
+
+    The `verdict` callback notifies the quorum service, and `publish` writes the runtime.votequorum cmap keys.
+    """
 
     service_id = 5
     messages = m.MESSAGES
@@ -121,7 +124,10 @@ class VoteQuorum:
         self._update_quorate(total)
 
     def _update_quorate(self, total: int) -> None:
-        """Decide whether `total` votes give quorum, and announce a change (Corosync's are_we_quorate)."""
+        """Decide whether the partition's votes give quorum, and notify clients if that changed.
+
+        This corresponds to Corosync's `are_we_quorate`.
+        """
         if self.config.waits_for_all and self.wfa_status:
             if total != self.us.expected:
                 text = f"Waiting for all cluster members. Current votes: {total} expected_votes: {self.us.expected}"
@@ -227,7 +233,7 @@ class VoteQuorum:
                     self.device_name = message.new
 
     def _is_plausible(self, sender: int, *votes: int) -> bool:
-        """Return whether the vote counts are plausible, and log a warning if not."""
+        """Return whether the vote counts in a peer's message are within a sanity limit; log a warning if not."""
         good = max(votes) <= max(MAX_PLAUSIBLE_VOTES, self.config.expected)
         if not good:
             self.out.append(
@@ -339,7 +345,7 @@ class VoteQuorum:
         self._announce()
 
     def sync_abort(self) -> None:
-        """Do nothing: the next `sync_init` resets the state."""
+        """Ignore an aborted membership synchronisation, because the next one starts from scratch."""
 
     # --------------------------------------------------------------- requests
 

@@ -34,7 +34,7 @@ class NodeInfo(Message):
 
 
 class Reconfigure(Message):
-    """Sets the vote parameter `param` to `value` on all nodes."""
+    """A votequorum message that changes a setting, such as the expected votes, on all nodes."""
 
     ID = 0x50001
     nodeid: int = at(16, U32)

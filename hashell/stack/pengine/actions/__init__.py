@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def create_actions(ws: WorkingSet) -> None:
-    """Create every action of the run, required or optional."""
+    """Create all actions of a scheduler run, required or optional: probes, operations, fencing and shutdowns."""
     for check in ws.deferred_checks:
         check()
     if ws.probe_resources:

@@ -80,7 +80,7 @@ def _schedule_shutdown(ws: WorkingSet, node: Node) -> Action:
 
 
 def order_all_vs_fencing(ws: WorkingSet, fencing: Action) -> None:
-    """Order the actions of all managed resources around the fencing."""
+    """Order the actions of all managed resources relative to the fencing of one node."""
     for top in ws.resources:
         for leaf in list(top.leaves()):
             if leaf.managed:
@@ -143,7 +143,7 @@ def _order_stops(ws: WorkingSet, rsc: Resource, fencing: Action) -> None:
 
 
 def _fence_guest(ws: WorkingSet, node: Node) -> None:
-    """Schedule pseudo-fencing of a guest node, which is fenced by stopping its launcher."""
+    """Schedule the pseudo-action that fences a guest node by stopping its container or virtual machine."""
     connection = node.remote
     assert connection is not None
     launcher = connection.launcher

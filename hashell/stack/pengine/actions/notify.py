@@ -34,7 +34,10 @@ class Notification:
 def order_notifications(
     ws: WorkingSet, clone: Resource, task: str, action: Action | None, complete: Action | None
 ) -> None:
-    """Create the notification pseudo-actions of one clone operation and order them against those of the others."""
+    """Create the pseudo-actions for the notifications around a clone's start, stop, promote or demote.
+
+    They are ordered relative to the notifications of the clone's other operations.
+    """
     if not clone.notify:
         return
     table: dict[str, Notification] = clone.scratch.setdefault("notify", {})
@@ -60,7 +63,10 @@ def order_notifications(
 def _create_notify_pseudo_op(
     ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str, about: str, optional: bool
 ) -> Action:
-    """Create a notification pseudo-action. `about` is the task name used in its operation key."""
+    """Create a pseudo-action that marks the beginning or completion of a clone notification.
+
+    `about` is the task name used in its operation key.
+    """
     action = new_action(ws, rsc, f"{rsc.id}_{kind}_notify_{about}_0", task, None, optional)
     action.flags |= Act.PSEUDO
     action.meta["notify_key_type"] = kind
@@ -147,7 +153,10 @@ def _collect(note: Notification, rsc: Resource, activity: bool) -> None:
 
 
 def _format_notify_lists(entries: list[tuple[Resource, Node | None]] | None) -> tuple[str, str]:
-    """Return space-separated resource ids and node names, sorted, one entry per resource. An empty list gives " "."""
+    """Format clone instances and their nodes as two space-separated lists for the `notify_*` variables.
+
+    The lists are sorted and have one entry per resource. An empty list becomes a single space.
+    """
     if not entries:
         return " ", " "
     ordered = sorted(entries, key=lambda e: (e[0].id.encode(), e[1].id.encode() if e[1] is not None else b""))

@@ -87,7 +87,10 @@ def create_primitive_actions(ws: WorkingSet, rsc: Resource) -> None:
 def _check_activity(
     ws: WorkingSet, rsc: Resource, current: Node | None, target: Node | None, migrate: bool, moving: bool
 ) -> tuple[bool, bool]:
-    """Return (needs a stop, can still migrate), accounting for partial migrations and the multiple-active policy."""
+    """Return whether a resource must be stopped, and whether it can still be live-migrated.
+
+    This accounts for an unfinished migration, and for the `multiple-active` policy if it runs on several nodes.
+    """
     need_stop = moving
     source, destination = rsc.partial_migration_source, rsc.partial_migration_target
     multiply_active = False
@@ -119,7 +122,10 @@ def _check_activity(
 
 
 def _restart(ws: WorkingSet, rsc: Resource, need_stop: bool, need_promote: bool, target: Node | None) -> None:
-    """Schedule a stop and a return to the current role. The actions are optional unless recovery needs them."""
+    """Schedule the actions that stop a resource and bring it back to its current role.
+
+    They are optional unless recovery needs them.
+    """
     role = rsc.orig_role
     while role != Role.STOPPED:
         following = _STEP[role][Role.STOPPED]
@@ -162,7 +168,10 @@ def _schedule_role_step(
 
 
 def _is_expected_node(rsc: Resource, node: Node | None) -> bool:
-    """Return whether `node` is where a multiply active resource keeps running under `stop_unexpected`."""
+    """Return whether a resource that is active on several nodes may keep running on this one.
+
+    With `multiple-active=stop_unexpected`, it may on its assigned node.
+    """
     return (
         rsc.stop_unexpected
         and rsc.restarting

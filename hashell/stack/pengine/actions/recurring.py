@@ -61,7 +61,7 @@ def _running_on(rsc: Resource, op: RecurringOp, node: Node) -> list[Action]:
 
 
 def create_recurring(ws: WorkingSet, rsc: Resource) -> None:
-    """Schedule, keep or cancel the recurring operations."""
+    """Schedule, keep or cancel a resource's recurring monitors to match its next role and node."""
     if rsc.blocked or rsc.maintenance:
         return
     start: Action | None = None

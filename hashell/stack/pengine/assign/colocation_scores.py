@@ -34,7 +34,10 @@ AFFECTS_ROLE = 2
 
 
 def role_resource(rsc: Resource) -> Resource:
-    """Return the resource whose role a colocation tests: the inner resource of a bundle container, otherwise `rsc`."""
+    """Return the resource whose role counts for a colocation constraint.
+
+    For a bundle's container, this is the resource inside it. Any other resource is returned unchanged.
+    """
     if rsc.replica_container:
         replica = rsc.bundle_replica()
         if replica is not None and replica.child is not None:
@@ -43,7 +46,10 @@ def role_resource(rsc: Resource) -> Resource:
 
 
 def colocation_affects(dependent: Resource, primary: Resource, coloc: Colocation, preview: bool = False) -> int:
-    """Return whether the colocation currently affects the dependent's location, its role or nothing (`AFFECTS_*`)."""
+    """Return what a colocation currently affects: the dependent resource's location, its role, or nothing.
+
+    The result is an `AFFECTS_*` constant.
+    """
     if not preview and primary.unassigned:
         return AFFECTS_NOTHING
     actor = role_resource(dependent)
@@ -66,7 +72,10 @@ def colocation_affects(dependent: Resource, primary: Resource, coloc: Colocation
 def apply_colocation(
     ws: WorkingSet, dependent: Resource, primary: Resource, coloc: Colocation, for_dependent: bool
 ) -> int:
-    """Apply a colocation to the dependent, and return the amount added to its priority."""
+    """Apply a colocation constraint to the dependent resource's node scores or promotion priority.
+
+    Return the amount added to the priority.
+    """
     if for_dependent and dependent.variant == Variant.GROUP:
         return _group_dependent(ws, dependent, primary, coloc)
     if primary.variant == Variant.PRIMITIVE:

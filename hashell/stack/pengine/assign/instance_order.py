@@ -35,7 +35,10 @@ def sort_instances(ws: WorkingSet, instances: list[Resource]) -> None:
 
 
 def instance_comparison(ws: WorkingSet) -> Callable[[Resource, Resource], int]:
-    """Return a comparison function for instances. It caches colocation scores, so use it for one sort only."""
+    """Return a comparison function that orders clone instances for assignment to nodes.
+
+    It caches colocation scores, so use it for one sort only.
+    """
     scores: dict[str, int] = {}
 
     def colocation_score(instance: Resource) -> int:
@@ -63,7 +66,10 @@ def _colocation_score(ws: WorkingSet, instance: Resource) -> int:
 
 
 def _current_placement(instance: Resource) -> tuple[Node | None, int, bool]:
-    """Return the instance's current node (None if banned), its number of active nodes, and whether it may stay."""
+    """Return a clone instance's current node, how many nodes it is active on, and whether it may stay there.
+
+    The node is None if the instance is banned from it.
+    """
     node, count, _ = active_node(instance)
     if node is not None:
         entry = instance.allowed_nodes.get(node.id)

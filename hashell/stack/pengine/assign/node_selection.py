@@ -256,7 +256,10 @@ def _assign_replica(ws: WorkingSet, replica: Replica, prefer: Node | None, stop_
 def _distribute(
     ws: WorkingSet, collective: Resource, instances: list[Resource], max_total: int, max_per_node: int
 ) -> None:
-    """Assign up to `max_total` instances, keeping them on their current nodes where possible."""
+    """Assign a clone's or bundle's instances to nodes, keeping them on their current nodes where possible.
+
+    Instances beyond `max_total` are banned from all nodes.
+    """
     available = 0
     for entry in collective.allowed_nodes.values():
         entry.count = 0
@@ -324,9 +327,9 @@ def _count(instance: Resource, chosen: ScoredNode | None) -> None:
 
 
 def _assign_early(ws: WorkingSet, instance: Resource, current: Node, max_per_node: int, budget: int) -> bool:
-    """Try to assign the instance to its current node, and return whether that succeeded.
+    """Try to assign a clone instance to the node it already runs on, and return whether that succeeded.
 
-    Better-scoring nodes are reserved for other instances, up to `budget` of them.
+    Up to `budget` places on better-scoring nodes are reserved for other instances.
     """
     if not is_usable(instance.allowed_nodes.get(current.id)):
         return False

@@ -38,7 +38,7 @@ def with_preferences(
 
 
 def preferences(ws: WorkingSet, rsc: Resource) -> Table:
-    """Return the resource's node scores merged with those of its colocation primaries."""
+    """Return a resource's node scores merged with those of the resources that it is colocated with."""
     return _propagate(ws, rsc, None, None, None, 1.0, _THIS_WITH) or {}
 
 
@@ -132,7 +132,7 @@ def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: b
 
 
 def _moves_primary(coloc: Colocation, score: int) -> bool:
-    """Return whether an anti-colocated dependent may displace the primary, because it has only one allowed node."""
+    """Return whether a negative colocation may push the primary resource off the dependent's only allowed node."""
     if coloc.primary.stickiness >= -score or not has_influence(coloc):
         return False
     return sum(1 for entry in coloc.dependent.allowed_nodes.values() if entry.score >= 0) == 1

@@ -220,7 +220,10 @@ def _set_role(ws: WorkingSet, clone: Resource, instance: Resource, promoted: int
 
 
 def _promotion_node(rsc: Resource) -> ScoredNode | None:
-    """Return the clone's score entry for the instance's node, or None if the instance cannot be promoted there."""
+    """Return the node on which a clone instance can be promoted, or None if it cannot be.
+
+    The result is the parent clone's score record for the instance's assigned node.
+    """
     for child in rsc.children:
         if _promotion_node(child) is None:
             return None

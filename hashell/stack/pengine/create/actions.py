@@ -54,7 +54,10 @@ def newest_action(
 
 
 def new_action(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | None, optional: bool) -> Action:
-    """Find or create the action with this key on the node, and make it required unless `optional`."""
+    """Find or create a resource's action with the given operation key on a node.
+
+    The action becomes required unless `optional` is set.
+    """
     found = find_actions(rsc, key, node)
     action = found[0] if found else _create(ws, rsc, key, task, node, optional)
     if action.node is not None and not action.flags & Act.PSEUDO and not rsc.managed and not action.interval_ms:

@@ -13,7 +13,10 @@ if TYPE_CHECKING:
 
 
 def _precedes(new: Resource, old: Resource) -> bool:
-    """Return whether `new` sorts before `old` in a colocation list. On a tie, `new` goes first."""
+    """Return whether a new colocation sorts before an existing one, by their resources' priority, type and id.
+
+    On a tie, the new one goes first.
+    """
     if new.priority != old.priority:
         return new.priority > old.priority
     if new.variant != old.variant:

@@ -38,7 +38,7 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
 
 
 def fence_node(ws: WorkingSet, node: Node, reason: str, priority_delay: bool = False) -> None:
-    """Mark the node for fencing. A guest node is fenced by restarting its launcher."""
+    """Mark a node for fencing. A guest node is fenced by restarting its container or virtual machine."""
     connection = node.remote
     if node.is_guest():
         assert connection is not None and connection.launcher is not None
@@ -91,7 +91,10 @@ def fencing_op(
 
 
 def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
-    """Add all unfencing devices' digests to `op`. Return whether any changed since the node was unfenced."""
+    """Add the parameter digests of all unfencing devices to a node's fencing action.
+
+    Return whether any device's parameters changed since the node was unfenced.
+    """
     changed = False
     digests_all = digests_secure = ""
     for device in reversed(unfencing_devices(ws)):
@@ -152,7 +155,10 @@ def _priority_delay(ws: WorkingSet, node: Node) -> int:
 
 
 def trigger_unfencing(ws: WorkingSet, rsc: Resource | None, node: Node | None, reason: str) -> None:
-    """Require unfencing of `node`, or of all the resource's available nodes if `node` is None or unavailable."""
+    """Schedule the unfencing of a node, or of all available nodes that a fence device may run on.
+
+    The latter applies if no node is given or it is unavailable.
+    """
     if not ws.enable_unfencing or (rsc is not None and not rsc.fence_device):
         return
     if node is not None and node.online and not node.unclean and not node.shutdown:

@@ -23,7 +23,10 @@ def add_action(ws: WorkingSet, rsc: Resource | None, key: str, task: str, node: 
 
 
 def singleton(ws: WorkingSet, key: str, task: str, node: Node | None, optional: bool) -> Action:
-    """Find or create the resource-less action with this key, and make it required unless `optional`."""
+    """Find or create, by its key, an action that belongs to no resource, such as fencing.
+
+    The action becomes required unless `optional` is set.
+    """
     action = ws.singletons.get(key.lower())
     if action is None:
         action = ws.singletons[key.lower()] = add_action(ws, None, key, task, node)

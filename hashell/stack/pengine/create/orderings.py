@@ -56,7 +56,7 @@ def order_tasks(ws: WorkingSet, rsc1: Resource, task1: str, rsc2: Resource, task
 
 
 def task_of(action: Action | None, key: str | None, rsc: Resource | None) -> str:
-    """Return the task name for one side of an ordering, from its action or its operation key."""
+    """Return the operation name, such as `start`, of an action or an operation key; "" if neither is given."""
     if action is not None:
         return action.task
     if key is None:

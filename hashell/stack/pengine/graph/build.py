@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 
 def collect_steps(ws: WorkingSet) -> None:
-    """Fill `ws.steps` with the graph's actions and their inputs. Each action appears at most once."""
+    """Select the actions that belong in the transition graph, each once and with its prerequisites.
+
+    They are stored in the working set's `steps`.
+    """
     ws.graph_recheck_by = ws.recheck_by
     steps = ws.steps
     for rsc in ws.resources:
@@ -39,7 +42,7 @@ def collect_steps(ws: WorkingSet) -> None:
 
 
 def graph_element(ws: WorkingSet, transition_id: int) -> _Element:
-    """Build the `<transition_graph>` element from `ws.steps`."""
+    """Build the `<transition_graph>` XML element from the actions that the scheduler selected."""
     root = _root(ws, transition_id)
     for number, step in enumerate(ws.steps):
         root.append(_synapse(ws, number, step))

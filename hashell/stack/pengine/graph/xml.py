@@ -25,7 +25,10 @@ _CURRENT_HOST_TASKS = frozenset({"stop", "stopped", "demote", "demoted"})
 
 
 def action_element(ws: WorkingSet, action: Action, short: bool) -> _Element:
-    """Build an action's XML element with all execution details, or if `short`, only its identity for a trigger."""
+    """Build the XML element for a transition graph action.
+
+    With `short`, omit the execution details, as when the action is listed as another one's prerequisite.
+    """
     element = _named_element(action)
     if not short:
         _add_details(ws, action, element)

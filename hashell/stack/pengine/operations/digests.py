@@ -20,7 +20,7 @@ _DEFAULT_SECRETS = " passwd password user "
 
 
 class DigestData:
-    """Digests of one operation on one node and how they compare with what was recorded."""
+    """Hashes of an operation's parameters on one node, and whether they match those in its history entry."""
 
     __slots__ = ("result", "digest_all", "digest_restart", "digest_secure", "preset", "secure_only")
 
@@ -34,7 +34,7 @@ class DigestData:
 
 
 def needs_address(ws: WorkingSet, rsc: Resource) -> bool:
-    """Return whether the resource is a bundle connection whose address depends on its container's node.
+    """Return whether a resource is a bundle's remote connection that uses its container's host as address.
 
     The parameters are evaluated first for every resource, because a rule in them may set the next recheck time.
     """
@@ -42,7 +42,10 @@ def needs_address(ws: WorkingSet, rsc: Resource) -> bool:
 
 
 def bundle_address(rsc: Resource) -> str | None:
-    """Return the name of the node that a bundle connection's container is assigned to, or else is active on."""
+    """Return the address for a bundle's remote connection: the name of its container's host, or None.
+
+    The node that the container is assigned to takes precedence over the one where it runs now.
+    """
     launcher = rsc.launcher
     if launcher is None:
         return None

@@ -50,7 +50,10 @@ def find_op(rsc: Resource, name: str, interval: int, include_disabled: bool = Tr
 
 
 def find_op_by_key(rsc: Resource, key: str, name: str, interval: int, include_disabled: bool = True) -> _Element | None:
-    """Find an `<op>` as `find_op` does, falling back to `notify` for notification keys."""
+    """Return a resource's configured `<op>` element for an operation, or None.
+
+    Clone notifications fall back to the `notify` operation, and migrations to `migrate`.
+    """
     op = find_op(rsc, name, interval, include_disabled)
     if op is None and "_notify_" in key and name != "notify":
         op = find_op(rsc, "notify", 0, include_disabled)

@@ -37,7 +37,7 @@ def base_task(action: Action) -> str:
 
 
 def instances_for(action: Action) -> list[Resource]:
-    """Return the instances whose actions make up a clone or bundle action."""
+    """Return the clone instances or bundle containers that carry out an action of the whole clone or bundle."""
     rsc = action.rsc
     assert rsc is not None
     if rsc.variant == Variant.BUNDLE:
@@ -69,7 +69,10 @@ def action_flags(action: Action, node: Node | None) -> int:
 
 
 def flags_for_ordering(action: Action, node: Node | None) -> int:
-    """Return the action's flags for ordering, where a clone counts as runnable if it is runnable on any node."""
+    """Return an action's flags (such as optional and runnable) for evaluating an ordering constraint.
+
+    A clone's action counts as runnable if it is runnable on any node.
+    """
     if action.rsc is None:
         return action.flags
     flags = action_flags(action, None)

@@ -19,7 +19,7 @@ _UNDO = {"start": "stop", "promote": "demote"}
 
 
 def order_probes(ws: WorkingSet) -> None:
-    """Add the probe orderings implied by the existing orderings."""
+    """Order each resource's probes before the actions of other resources that may depend on their results."""
     leading = _leading_to_restarts(ws)
     for top in ws.resources:
         for rsc in top.leaves():
@@ -48,7 +48,7 @@ def _order_probes_of(ws: WorkingSet, rsc: Resource, leading: set[int]) -> None:
 
 
 def _add_start_orderings(probe: Action, relation: Relation) -> None:
-    """Make an unrunnable probe block the start of every inactive instance of its clone."""
+    """Prevent all inactive instances of a clone from starting if one of the clone's probes cannot run."""
     then = relation.action
     if (
         then.rsc is None
@@ -145,7 +145,10 @@ def _is_stop(action: Action | None, key: str | None) -> bool:
 
 
 def _order_probes_like_stop(order: Ordering) -> None:
-    """Make actions ordered after a stop also wait for that resource's probes, which may find it active."""
+    """Make the actions that wait for a resource's stop also wait for its probes.
+
+    A probe may find the resource active, in which case it must be stopped first.
+    """
     rsc1 = order.rsc1
     if not order.flags or rsc1 is None or rsc1 is order.rsc2 or not _is_stop(order.action1, order.task1):
         return

@@ -142,7 +142,10 @@ def _apply_input(ws: WorkingSet, relation: Relation, then: Action, changed: int)
 
 
 def completion_for_ordering(action: Action) -> Action:
-    """Return the action that successors must wait for: for a group, clone or bundle, its completion pseudo-action."""
+    """Return the action that marks the completion of the given one, so that later actions can wait for it.
+
+    For a group, clone or bundle this is a pseudo-action, such as "running" for "start".
+    """
     rsc = action.rsc
     assert rsc is not None
     if rsc.variant == Variant.PRIMITIVE or "notify" in action.key or action.interval_ms > 0:
@@ -292,7 +295,7 @@ def _update_instances(
 
 
 def _update_interleaved(ws: WorkingSet, first: Action, then: Action, node: Node | None, kind: int) -> int:
-    """Apply a relation between interleaved clones or bundles to each matching pair of instances."""
+    """Apply an ordering between two interleaved clones or bundles to each pair of instances on the same node."""
     assert first.rsc is not None and then.rsc is not None
     changed = 0
     current = first.key.endswith(("_stopped_0", "_demoted_0"))
@@ -321,7 +324,10 @@ def _update_interleaved(ws: WorkingSet, first: Action, then: Action, node: Node 
 
 
 def _instance_action(instance: Resource, task: str, node: Node | None, is_first: bool) -> Action | None:
-    """Return an instance's action for `task`. For a bundle container, some tasks resolve to the inner resource."""
+    """Return a clone or bundle instance's scheduled action with the given name, such as "start", or None.
+
+    For a bundle container, some actions, such as promote, are those of the resource inside it.
+    """
     if instance.replica_container and instance.parent is not None and instance.parent.variant == Variant.BUNDLE:
         if is_first:
             own = task in ("stop", "stopped")

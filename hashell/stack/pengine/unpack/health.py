@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def health_score(ws: WorkingSet, node: Node, base: int = 0) -> int:
-    """Return `base` plus the sum of the node's `#health` attributes."""
+    """Return a node's health score: a base score plus the sum of its `#health*` attributes."""
     total = base
     for name, value in node.attrs.items():
         if name.startswith("#health"):

@@ -118,7 +118,11 @@ def _apply_stickiness(ws: WorkingSet, leaf: Resource) -> None:
 
 
 def threshold_reached(ws: WorkingSet, rsc: Resource, node: Node) -> Resource | None:
-    """Return the resource to ban if `rsc` has reached its `migration-threshold` on the node, otherwise None."""
+    """Check a resource's fail count on a node against `migration-threshold`, and return the resource to ban.
+
+    That is the resource itself, or the whole clone for an anonymous instance. Return None if the threshold is not
+    reached.
+    """
     if rsc.ban_after_failures == 0 or rsc.ignore_failure:
         return None
     count, _ = failcount(ws, node, rsc, effective=True, launched=True)

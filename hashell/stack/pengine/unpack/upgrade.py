@@ -230,7 +230,10 @@ def _merge_lifetime(location: _Element) -> None:
 
 
 def _split_rules(location: _Element) -> None:
-    """Split a location constraint into one per rule. The first keeps the resource sets and the rest refer to them."""
+    """Split a location constraint that has several rules into one constraint per rule.
+
+    The first new constraint keeps any resource sets, and the others refer to them by `id-ref`.
+    """
     rules = list(location.iterchildren("rule"))
     if len(rules) < 2:
         return

@@ -41,7 +41,7 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, slots=True)
 class AccessEntry:
-    """The access table's entry for one request.
+    """A permission table entry, which specifies the users who may send one type of request to a daemon.
 
     If Corosync or Pacemaker allows different users, `original` names them and `why` explains the difference.
     """
@@ -125,7 +125,7 @@ def strip_daemon_attributes(service: str, element: etree._Element) -> None:
 
 
 def is_client_request(message: etree._Element) -> bool:
-    """Return whether an envelope from another controller is a relayed client request."""
+    """Return whether a message from another node's controller is a request forwarded on behalf of a client."""
     return message.get("subt") != "response" and message.get("crm_sys_from", "") not in _SUBSYSTEMS
 
 

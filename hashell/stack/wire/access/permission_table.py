@@ -215,5 +215,5 @@ _BY_NAME: Final = {service: {found.name: found for found in lines} for service, 
 
 
 def find_access_entry(service: str, name: str) -> AccessEntry | None:
-    """Return the access table's entry for a request, or None if it is not listed."""
+    """Return the rule that specifies which users may send a request to a daemon, or None if there is none."""
     return _BY_NAME[service].get(name)

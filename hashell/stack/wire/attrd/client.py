@@ -147,7 +147,10 @@ class AttrdClient:
         await self._request_with_ack(request("peer-remove", self.name, reap="true", attr_host=node))
 
     async def refresh(self, node: str | None = None) -> None:
-        """Rewrite all attributes to the CIB. Naming the local node forces this even if it is not the elected writer."""
+        """Ask the attribute manager to write all node attributes to the CIB again.
+
+        Normally only one elected node writes. Passing the local node's name makes it write regardless.
+        """
         await self._request_with_ack(request("refresh", self.name, attr_host=node))
 
     async def _request_with_ack(self, element: etree._Element) -> None:

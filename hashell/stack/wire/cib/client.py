@@ -106,7 +106,7 @@ class CibClient:
             raise IpcError(errno.EPROTO, "the CIB manager did not register this client")
 
     async def subscribe(self) -> etree._Element:
-        """Subscribe to changes, load the whole CIB into `cib` and return it."""
+        """Subscribe to CIB changes, and load and return the local copy of the CIB that they will keep current."""
         ack = await self._ipc.request(subscription())
         if ack.get("status") != "0":
             raise IpcError(errno.EPROTO, "the CIB manager refused the subscription to change notifications")
@@ -213,7 +213,10 @@ class CibClient:
         await self.call("cib_apply_diff", data=patch, options=options)
 
     async def commit(self, commands: Sequence[etree._Element], options: int = 0, user: str | None = None) -> None:
-        """Apply the commands atomically. Build them with `command` and CallOption.TRANSACTION."""
+        """Apply several CIB commands as one atomic transaction.
+
+        Build them with `messages.command` and CallOption.TRANSACTION.
+        """
         await self.call("cib_commit_transact", data=transaction(commands), options=options, user=user)
 
     # -- following -------------------------------------------------------------------------------------------

@@ -50,7 +50,10 @@ _NOTIFIED = ("cib_op", "cib_clientid", "cib_clientname", "cib_callid", "src")
 
 
 def attach_calldata(parent: etree._Element, data: etree._Element | None) -> etree._Element:
-    """Move `data`, unless it is None, into a new `<cib_calldata>` child of `parent`, and return `parent`."""
+    """Attach an XML payload, if any, to a CIB manager message as `<cib_calldata>`, and return the message.
+
+    The payload is moved, not copied.
+    """
     if data is not None:
         etree.SubElement(parent, "cib_calldata").append(data)
     return parent
@@ -164,7 +167,10 @@ def version_only_patch(patch: etree._Element) -> etree._Element:
 
 
 def reload_patch(version: CibVersion) -> etree._Element:
-    """Return an empty patch just newer than `version`, which makes a subscriber at that version reload the CIB."""
+    """Build an empty CIB patch that forces a subscriber with the given CIB version to reload the whole CIB.
+
+    The patch is based on the next version, so it cannot be applied.
+    """
     element = etree.Element("diff", format="2")
     numbers = etree.SubElement(element, "version")
     for side in ("source", "target"):
@@ -210,7 +216,7 @@ def announcement(number: str, to: str | None) -> etree._Element:
 
 
 def copy_for(peer: str, cib: etree._Element) -> etree._Element:
-    """Build an unsolicited sync copy of the whole CIB for one peer."""
+    """Build the message that sends the whole CIB to a peer that has not requested it."""
     return sync_copy(resync_request(peer), peer, cib)
 
 

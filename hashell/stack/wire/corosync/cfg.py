@@ -32,7 +32,10 @@ class RingStatusGet(Request):
 
 
 class RingStatusReply(Response):
-    """The name ("0 10.0.0.1") and status text of up to 16 links."""
+    """The reply to a ring status request: the name and status text of up to 16 Corosync links.
+
+    A name consists of the link number and address, such as "0 10.0.0.1".
+    """
 
     ID = 0
     names: tuple[str, ...] = at(24, Slots(Text(128), 16))
@@ -148,7 +151,7 @@ class TrackStop(Request):
 
 
 class TestShutdown(Event):
-    """Asks a tracking client whether the daemon may stop; answered by ReplyToShutdown."""
+    """The event that asks a subscribed client whether Corosync may shut down; answered by ReplyToShutdown."""
 
     ID = 10
     flags: int = at(24, U32)

@@ -152,7 +152,7 @@ class CmapClient(_ServiceClient):
         await self._ask(cmap.TrackAdd(key.encode(), track_type, _INSTANCE))
 
     async def use_map(self, which: int) -> None:
-        """Choose MAP_ICMAP or MAP_STATS for this connection."""
+        """Select the cmap database for this connection: configuration (MAP_ICMAP) or statistics (MAP_STATS)."""
         await self._ask(cmap.SetCurrentMap(which))
 
 
@@ -208,7 +208,7 @@ class CpgClient(_ServiceClient):
         self._group = group
 
     async def leave(self) -> None:
-        """Leave the group when everything has been sent."""
+        """Leave the CPG process group after all queued messages have been sent."""
         if self._sender is not None:
             await asyncio.wait([self._sender])
         await self._ask(cpg.Leave(self._group, os.getpid()))
@@ -284,7 +284,10 @@ class QuorumClient(_ServiceClient):
     codec = quorum.CODEC
 
     async def type(self) -> int:
-        """Return TYPE_SET if there is a quorum provider. This must be the first call on a connection."""
+        """Return Corosync's quorum type, which is TYPE_SET if a quorum provider is configured.
+
+        This must be the first call on a connection.
+        """
         return (await self._call(quorum.GetType(), quorum.TypeReply)).type
 
     async def quorate(self) -> bool:
@@ -315,7 +318,10 @@ class VotequorumClient(_ServiceClient):
         await self._ask(votequorum.QdeviceUnregister(device))
 
     async def poll(self, device: str, vote: bool, ring: tuple[int, int]) -> None:
-        """Send the device's heartbeat and vote for `ring` (node id, sequence). Raises CorosyncError for an old ring."""
+        """Send votequorum the quorum device's heartbeat and its vote for one cluster membership.
+
+        The membership is given by its ring id (node id, sequence number). Raises CorosyncError if it is outdated.
+        """
         await self._ask(votequorum.QdevicePoll(device, int(vote), *ring))
 
     async def master_wins(self, device: str, allow: bool) -> None:

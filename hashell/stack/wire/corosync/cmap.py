@@ -49,13 +49,16 @@ Value = int | float | str | bytes
 
 
 class CmapValue(NamedTuple):
-    """A value as it is stored: its type and its bytes."""
+    """A value in Corosync's cmap key store: its type and raw bytes."""
 
     type: int
     data: bytes
 
     def python(self) -> Value:
-        """Decode the value to a Python object. A final NUL is optional; a wrong number size raises CodecError."""
+        """Convert the cmap value to a Python number, string or bytes.
+
+        A string's final NUL is optional. Raises CodecError if a number has the wrong byte length.
+        """
         if self.type in NUMBERS:
             try:
                 return NUMBERS[self.type].unpack(self.data)[0]

@@ -44,7 +44,7 @@ class Reason(IntEnum):
 
 
 class Address(NamedTuple):
-    """One process in a group. `reason` is why it joined or left."""
+    """A member process of a CPG group, with the reason why it joined or left."""
 
     nodeid: int
     pid: int
@@ -107,7 +107,10 @@ class IterInit(Request):
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
-        """Decode the request, ignoring the group unless `kind` is ITER_ONE_GROUP: libcpg leaves garbage there."""
+        """Decode a client's request to iterate over CPG groups.
+
+        The group name is ignored unless a single group is requested, because libcpg otherwise leaves garbage there.
+        """
         if data[152:156] != U32.struct.pack(ITER_ONE_GROUP):
             data = data[:16] + bytes(CPG_NAME.size) + data[152:]
         return super().decode(data)
@@ -140,7 +143,10 @@ class Finalize(Request):
 
 
 class PartialMcast(Request):
-    """One fragment of a message of `total` bytes. Has the same header as Mcast, but is answered."""
+    """A request to multicast one fragment of a large CPG message, whose full size is `total` bytes.
+
+    It has the same header as an unfragmented multicast (Mcast), but gets a reply.
+    """
 
     ID, ANSWER = 12, 18
     data: bytes = at(40, Data("I"))

@@ -47,7 +47,7 @@ class ModelTypeReply(Response):
 
 
 class Notification(Event):
-    """The quorum event of model v0, which Pacemaker uses."""
+    """A quorum change event in version 0 of Corosync's quorum API, which Pacemaker uses."""
 
     ID, PACKED = 3, True
     quorate: int = at(24, I32)
@@ -56,7 +56,7 @@ class Notification(Event):
 
 
 class QuorumEvent(Event):
-    """The quorum event of model v1."""
+    """A quorum change event in version 1 of Corosync's quorum API."""
 
     ID, PACKED = 6, True
     quorate: int = at(24, I32)
@@ -66,7 +66,10 @@ class QuorumEvent(Event):
 
 
 class NodelistEvent(Event):
-    """The node list event of model v1; `joined` and `left` are empty in the first one."""
+    """A membership change event in version 1 of Corosync's quorum API.
+
+    The lists of nodes that joined and left are empty in the first event.
+    """
 
     ID, PACKED = 7, True
     ring_nodeid: int = at(24, U32)

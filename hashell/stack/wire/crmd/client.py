@@ -59,7 +59,7 @@ class ResourceAgent:
 
 @dataclass(frozen=True)
 class OwnNode:
-    """The node that a controller runs on."""
+    """The local node's name, id and quorum state, as reported by its controller."""
 
     name: str
     id: str
@@ -143,7 +143,7 @@ class CrmdClient:
             raise CrmdError(rc, result.get("exit-reason") or "")
 
     async def fail_resource(self, rsc: ResourceAgent, node: str, router: str = "") -> None:
-        """Have `node` report a failure of the resource."""
+        """Ask the controller to treat a resource as failed on a node."""
         operation = self._resource_operation(rsc, node, router)
         message = self._request("lrm_fail", sys_to="crmd", host_to=router or node, data=operation)
         await self._call(message, matches=_ack_matcher(rsc.id))

@@ -230,7 +230,10 @@ class IpcClient:
         self._tear_down()
 
     def _has_unread_requests(self) -> bool:
-        """Return whether the server has unread requests, which it would lose on replying to a closed client."""
+        """Return whether the IPC server has yet to read some of this client's requests.
+
+        If the client closed now, the server would lose them on its next attempt to reply.
+        """
         if not isinstance(self._transport, _SocketTransport):
             return False
         return any(fcntl.ioctl(self._transport.messages, termios.TIOCOUTQ, bytes(4)))
@@ -267,7 +270,10 @@ class IpcClient:
     # -- sending ------------------------------------------------------------------------------------------
 
     def send(self, message: bytes) -> None:
-        """Queue a whole message with its header. Raises IpcError (ENOTCONN, EMSGSIZE)."""
+        """Queue an encoded IPC message, including its header, for sending to the server.
+
+        Raises IpcError if not connected (ENOTCONN) or the message is too long (EMSGSIZE).
+        """
         if not self.connected:
             raise IpcError(errno.ENOTCONN, f"{self.name}: the IPC connection is not open")
         if len(message) > self.largest:
@@ -376,7 +382,7 @@ class IpcClient:
         return waiter.result()
 
     def _schedule_discarding(self) -> None:
-        """Keep discarding responses to an abandoned request until a later request is answered.
+        """Start a timer that drains late responses to an abandoned IPC request until a later one is answered.
 
         Pacemaker 3.0.1 serves no other client while the next part of a response does not fit into the ring buffer.
         """
@@ -394,7 +400,7 @@ class IpcClient:
             self._discarding = None
 
     def _drain_responses(self) -> bool:
-        """Process the messages in the response ring, and return whether there were any."""
+        """Process the server's responses waiting in the shared-memory ring buffer; return whether there were any."""
         if not isinstance(self._transport, _ShmTransport):
             return False
         received = False
@@ -470,7 +476,10 @@ class IpcClient:
             self._handle_disconnect()
 
     def _take_wakeup(self) -> bool:
-        """Consume one event's wake-up byte. Return False if the server has disconnected."""
+        """Read the socket byte with which the IPC server signals a new event in shared memory.
+
+        Return False if the server has disconnected.
+        """
         if self._setup is None:
             return False
         try:

@@ -32,7 +32,10 @@ class RingError(OSError):
 
 
 class Ring:
-    """One mapped ring buffer. `base` is the path that the handshake gave, without `-header`."""
+    """The client's end of a libqb shared-memory ring buffer.
+
+    `base` is the file path from the server's handshake, without the `-header` suffix.
+    """
 
     def __init__(self, base: str, *, with_user_data: bool) -> None:
         self._header = _map_file(f"{base}-header", HEADER_SIZE_WITH_USER if with_user_data else HEADER_SIZE)

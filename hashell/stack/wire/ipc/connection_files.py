@@ -97,9 +97,10 @@ def offered_kind(settings: NodeSettings) -> int:
 
 
 def remove_stale_dirs(settings: NodeSettings) -> None:
-    """Remove connection directories left by killed servers with this IPC prefix. No such server may be running.
+    """Remove the IPC connection directories that this node's killed daemons left behind.
 
-    The empty prefix also matches other libqb servers, so in that case only directories of dead processes are removed.
+    None of its daemons may be running. Without an IPC name prefix, other libqb servers' directories match too, so only
+    those of dead processes are removed.
     """
     ipc_prefix = settings.ipc_prefix
     places = Path("/dev/shm"), fallback_ipc_dir(settings, root=True), fallback_ipc_dir(settings, root=False)
@@ -111,9 +112,9 @@ def remove_stale_dirs(settings: NodeSettings) -> None:
 
 
 def _remove_files(folder: Path, ipc_prefix: str) -> None:
-    """Empty a directory that contains only files with this IPC prefix. Raises OSError.
+    """Delete the files in an IPC connection directory if all have this node's name prefix. Raises OSError.
 
-    Its owner could replace it with a symlink at any time, so all operations use one open descriptor.
+    The directory's owner could replace it with a symlink at any time, so all operations use one open descriptor.
     """
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
     try:

@@ -58,7 +58,10 @@ class Handshake:
 
     @property
     def is_from_hashell(self) -> bool:
-        """Return whether hashell sent this handshake: its handle is a file descriptor, whereas libqb's is a pointer."""
+        """Return whether this IPC handshake came from a hashell server rather than from libqb.
+
+        hashell uses a file descriptor as the connection handle, whereas libqb uses a pointer.
+        """
         return 0 < self.handle < _DESCRIPTOR_LIMIT
 
 

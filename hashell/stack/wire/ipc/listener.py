@@ -74,7 +74,7 @@ class Listener:
         self._turned_away: dict[Credentials, float] = {}
 
     def open(self) -> None:
-        """Listen. Raises HashellError when the name is taken."""
+        """Start listening for IPC clients. Raises HashellError if the socket name is in use."""
         bound = self._held >= 0
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, fileno=os.dup(self._held) if bound else None)
         try:

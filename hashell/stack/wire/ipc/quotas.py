@@ -42,7 +42,7 @@ class ClientQueue(Protocol):
     """A queue of messages for one client."""
 
     def give_up(self, reason: str) -> None:
-        """Disconnect the client."""
+        """Disconnect the IPC client that this queue belongs to."""
 
 
 class Account:
@@ -104,7 +104,7 @@ class Account:
         self._since = now
 
     def pause(self, now: float) -> float:
-        """Return the seconds to wait before reading the user's next request, or 0."""
+        """Return the seconds to delay a user's next IPC request to keep the user within quota, or 0."""
         if self._jobs and self.allowance.patient:
             return _JOB_SECONDS
         over = self._time_debt(now) - self.allowance.credit

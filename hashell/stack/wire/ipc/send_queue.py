@@ -51,7 +51,7 @@ class SendQueue:
         return len(self._queue)
 
     def share(self, account: Account) -> None:
-        """Charge the queued bytes to a user's account, which limits all of that user's clients together."""
+        """Count this queue's bytes against a user's memory quota, which all of that user's clients share."""
         self._account = account
 
     def _count(self, size: int) -> None:
@@ -64,11 +64,11 @@ class SendQueue:
         raise NotImplementedError
 
     def await_room(self) -> None:
-        """Schedule `flush` for when the receiver may have room again."""
+        """Schedule another attempt to send the queued messages for when the receiver may have buffer space."""
         self.retry_later()
 
     def stop_waiting(self) -> None:
-        """Cancel the flush scheduled by `await_room`."""
+        """Cancel the pending retry that waits for the receiver to have buffer space again."""
         if self._waiting:
             self._waiting.cancel()
             self._waiting = None
@@ -77,7 +77,10 @@ class SendQueue:
         self._waiting = asyncio.get_running_loop().call_later(seconds, self.flush)
 
     def send(self, message: bytes | DeferredMessage, limit: int) -> None:
-        """Send now or queue; `limit` is the number of messages that may wait."""
+        """Send an IPC message, or queue it if the receiver is not ready.
+
+        A client that has stopped reading is disconnected once more than `limit` messages are waiting.
+        """
         now = asyncio.get_running_loop().time()
         if not self._queue:
             self._progress = now

@@ -59,12 +59,12 @@ class Connection:
     # -- for the owner ------------------------------------------------------------------------------------
 
     def respond(self, message: bytes | DeferredMessage) -> None:
-        """Send on the response channel, in order; waits in a queue when the client is slow."""
+        """Send the IPC client a response, queuing it in order if the client is slow to read."""
         if self._end and not self.closed and not self._parted:
             self._end.responses.send(message, self.queue_limit)
 
     def event(self, message: bytes | DeferredMessage) -> None:
-        """Send on the event channel, in order; waits in a queue when the client is slow."""
+        """Send the IPC client an asynchronous event, queuing it in order if the client is slow to read."""
         if self._end and not self.closed and not self._parted:
             self._end.events.send(message, self.queue_limit)
 
@@ -92,7 +92,7 @@ class Connection:
 
     @property
     def announced_on_setup(self) -> bool:
-        """Whether the client writes a wake-up byte to the setup socket for each request."""
+        """Whether the client signals each request with a byte on the handshake socket, as in shared-memory IPC."""
         return self._end is not None and self._end.announced_on_setup
 
     def close(self) -> None:
@@ -274,7 +274,7 @@ class IpcServer:
         self._buffer = memoryview(b"")
 
     async def start(self) -> None:
-        """Listen. Raises HashellError when the name is taken."""
+        """Start listening for IPC clients. Raises HashellError if the socket name is in use."""
         self._listener.open()
 
     async def close(self) -> None:

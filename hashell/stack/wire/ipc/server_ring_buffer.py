@@ -114,14 +114,17 @@ class ServerRing:
 
     @property
     def unread(self) -> int:
-        """The number of unread messages according to the semaphore, which the client can falsify."""
+        """The number of unread messages in the ring buffer.
+
+        It comes from a shared semaphore, which the client can tamper with.
+        """
         return min(self._field(client_ring_buffer.SEMAPHORE), 0x7FFFFFFF)
 
     def set_flow_control(self, value: int) -> None:
         os.pwrite(self._header, value.to_bytes(4, sys.byteorder), client_ring_buffer.FLOW_CONTROL)
 
     def _add(self, step: int) -> None:
-        """Add 1 or -1 to the semaphore and wake a waiting process."""
+        """Increment or decrement the semaphore that counts the ring buffer's messages, and wake a waiting process."""
         change = _OP_ADD | _COMPARE_NEVER | (step & 0xFFF) << 12
         word = ctypes.c_void_p(self._address)
         if self._libc.syscall(self._call, word, _FUTEX_WAKE_OP, 1, ctypes.c_void_p(0), word, change) < 0:

@@ -56,7 +56,7 @@ class SocketServerTransport:
         self.listen(True)
 
     def listen(self, wanted: bool) -> None:
-        """Enable or disable the `readable` callback for incoming requests."""
+        """Start or stop watching the client's socket for incoming requests."""
         assert self._requests is not None
         if wanted:
             asyncio.get_running_loop().add_reader(self._requests, self._readable)
@@ -80,7 +80,7 @@ class SocketServerTransport:
         os.pwrite(self._control_fd, value.to_bytes(4, "little"), qbframe.FLOW_CONTROL_OFFSET)
 
     def close(self) -> None:
-        """Close the sockets and remove the file."""
+        """Close the IPC connection's sockets and remove its flow control file."""
         if self._requests is not None:
             asyncio.get_running_loop().remove_reader(self._requests)
         self.responses.close()

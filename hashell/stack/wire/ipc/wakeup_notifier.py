@@ -10,9 +10,10 @@ _AT_ONCE = 4096
 
 
 class WakeBytes:
-    """Writes one wake-up byte per message, retrying later if the socket is full.
+    """Notifies the IPC peer of each message in shared memory by writing one byte to a socket.
 
-    With `together`, the bytes of one event loop iteration are batched into a single write.
+    It retries later if the socket is full. With `together`, the bytes of one event loop iteration are batched into a
+    single write.
     """
 
     def __init__(self, setup: socket.socket, together: bool = False) -> None:
@@ -32,7 +33,10 @@ class WakeBytes:
             asyncio.get_running_loop().call_soon(self._write)
 
     def close(self) -> None:
-        """Write the pending bytes if possible without blocking, then stop. The socket stays open."""
+        """Stop notifying the IPC peer, after a last non-blocking attempt to send the pending wake-up bytes.
+
+        The socket stays open.
+        """
         if self._due and self._setup.fileno() >= 0:
             self._write()
         self._owed = 0

@@ -141,7 +141,7 @@ class _Response:
         self._result: pcmkframe.Frame | pcmkframe.FrameError | None = None
 
     def feed(self, message: bytes) -> bool:
-        """Take a message from the response channel; return True once the response is complete or invalid."""
+        """Add a received IPC message to the awaited response, and return whether that is complete or invalid."""
         if _ident(message) == self._ident:
             try:
                 self._result = self._parts.feed(message)

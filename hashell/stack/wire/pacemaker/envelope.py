@@ -33,7 +33,10 @@ class Envelope:
     version: str = FEATURE_SET
 
     def element(self, data: etree._Element | None = None, extra: Mapping[str, str] | None = None) -> etree._Element:
-        """Build the `<message>` element, with `data` in its `crm_xml` and the `extra` attributes last."""
+        """Build a Pacemaker `<message>` element from this routing header, with any payload in `<crm_xml>`.
+
+        Extra attributes follow the standard ones.
+        """
         message = etree.Element("message")
         for name, value in (
             ("origin", self.origin),

@@ -27,7 +27,10 @@ _PROBES = {"cib_ro": _QUERY, "cib_rw": _QUERY, "cib_shm": _QUERY, "pacemakerd": 
 
 
 async def detect_format(settings: NodeSettings, service: str) -> Format:
-    """Return the format of the Pacemaker daemon behind `service`. Raises IpcError; the caller sets the timeout."""
+    """Return the IPC header format that a local Pacemaker daemon uses.
+
+    Raises IpcError. The caller must apply a timeout.
+    """
     if service in _PROBES:
         return await _probe(settings, service)
     try:

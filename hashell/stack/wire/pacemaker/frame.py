@@ -44,7 +44,7 @@ class Format(enum.Enum):
 
 
 def identify_format(message: bytes) -> Format:
-    """Return the format of a message, judged by the position of its version number."""
+    """Return which of Pacemaker's two IPC header formats a message uses, from its version field's position."""
     if len(message) >= HEADER.size and message[_MULTIPART_VERSION_OFFSET] and not message[_LEGACY_VERSION_OFFSET]:
         return Format.MULTIPART
     return Format.LEGACY
@@ -87,7 +87,10 @@ class SharedPayload:
         self._lock = threading.Lock()
 
     def frame(self, ident: int, flags: int) -> bytes:
-        """Return the text as a legacy-format message, compressed if it reaches the size limit."""
+        """Encode the payload as an IPC message in the format used before Pacemaker 3.0.1.
+
+        It is compressed if it reaches the size limit.
+        """
         plain = len(self.text) + 1
         if HEADER.size + plain < self._limit:
             return HEADER.pack(ident, HEADER.size + plain, 0, plain, 0, flags, VERSION) + self.text + b"\0"
@@ -136,7 +139,7 @@ def decode(message: bytes, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> Frame:
 
 
 def unpack(packed: bytes, plain_size: int, limits: TextLimits = PRIVILEGED_XML_LIMITS) -> bytes:
-    """Decompress to exactly `plain_size` bytes. Raises ValueError."""
+    """Decompress a bzip2 message body. Raises ValueError if it is damaged, too large or of unexpected size."""
     check_unpacked(plain_size, len(packed), limits)
     decompressor = bz2.BZ2Decompressor()
     try:

@@ -73,7 +73,7 @@ class _RequestBuffer:
         self._charged = 0
 
     def feed(self, message: bytes) -> pcmkframe.Frame | None:
-        """Return the request that `message` completes, if any. Raises FrameError."""
+        """Add a received part of a client's request, and return the request once complete. Raises FrameError."""
         try:
             return self._parts.feed(message)
         finally:
@@ -240,7 +240,7 @@ class PacemakerServer:
         )
 
     async def start(self) -> None:
-        """Listen. Raises HashellError when the name is taken."""
+        """Start listening for IPC clients. Raises HashellError if the socket name is in use."""
         await self._ipc.start()
 
     async def close(self) -> None:
@@ -350,7 +350,7 @@ class PacemakerServer:
     async def _handle_in_order(
         self, before: list[asyncio.Task[None]], client: Client, request: Request, verdict: Verdict
     ) -> None:
-        """Run the ACL check if needed, wait for the client's earlier requests, then handle or refuse this one."""
+        """Handle or refuse a client's request after any ACL check and after its earlier requests have finished."""
         assert self._gate is not None
         if verdict is Verdict.ASK:
             verdict = await self._gate.ask(client.user, request.element)

@@ -196,7 +196,7 @@ class PeerCache:
         return GroupChange(current, joined, gone, self.local_nodeid not in present)
 
     def paused(self) -> None:
-        """Forget when peers left the group, after this process has stalled.
+        """Discard the recorded times at which peers left the CPG group, because this process has stalled.
 
         Events queued during the stall may be old, so those times are unreliable.
         """

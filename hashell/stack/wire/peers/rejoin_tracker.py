@@ -11,7 +11,7 @@ _SHORT_SECONDS = 5.0
 
 
 class RejoinTracker:
-    """Remembers which process of a node has left a group, and when."""
+    """Tracks peers that left a CPG group, to distinguish a brief disconnect from a restart when they rejoin."""
 
     def __init__(self) -> None:
         self._left: dict[int, tuple[int, float]] = {}
@@ -20,10 +20,13 @@ class RejoinTracker:
         self._left[nodeid] = (pid, now)
 
     def goes_on(self, nodeid: int, pid: int, now: float) -> bool:
-        """Return whether a joining node is the same process that left moments ago. Returns False if in doubt."""
+        """Return whether a rejoining peer daemon was only briefly disconnected, as opposed to restarted.
+
+        It must have the same PID as before. Returns False if in doubt.
+        """
         before, since = self._left.pop(nodeid, (0, 0.0))
         return pid == before != 0 and now - since <= _SHORT_SECONDS
 
     def forget(self) -> None:
-        """Discard all recorded departures, because their times are no longer reliable."""
+        """Discard the records of peers that left the CPG group, because their timestamps are no longer reliable."""
         self._left.clear()

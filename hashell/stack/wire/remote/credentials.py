@@ -51,7 +51,10 @@ class Certificates:
 
 @dataclass(frozen=True)
 class Credentials:
-    """The certificates if configured, otherwise the pre-shared key. Both ends must use the same kind."""
+    """TLS credentials for Pacemaker Remote: X.509 certificates if configured, otherwise a pre-shared key.
+
+    Both ends must use the same kind.
+    """
 
     key: bytes = field(default=b"", repr=False)
     certificates: Certificates | None = None

@@ -45,7 +45,7 @@ class Outcome:
 
     @property
     def legacy(self) -> int:
-        """The negative errno that older peers read (docs/reference/ipc.md 3.9)."""
+        """The fencing result as a negative errno, for older Pacemaker peers (docs/reference/ipc.md 3.9)."""
         if self.ok:
             return 0
         return {

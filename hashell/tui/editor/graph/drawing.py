@@ -28,7 +28,7 @@ Row = tuple[int, int]  # a box's id() and a row number
 
 @dataclass(frozen=True, eq=False)
 class GraphItem:
-    """A selectable resource or constraint in a box, located by its first character."""
+    """A selectable resource or constraint label in the constraint graph, with its position on the canvas."""
 
     x: int
     y: int
@@ -39,7 +39,7 @@ class GraphItem:
 
 @dataclass(eq=False)
 class DrawnEdge:
-    """A drawn edge between two items, which represents one or more constraints."""
+    """A line in the constraint graph that connects two items and represents one or more constraints."""
 
     links: list[Link]
     left: GraphItem
@@ -104,7 +104,10 @@ Channels = dict[Row, int]
 
 
 def _assign_columns(part: Component) -> Channels:
-    """Set the x position of each box in a connected subgraph, and return those of the vertical edge segments."""
+    """Lay out one connected component of the constraint graph horizontally, setting each box's x position.
+
+    Return the x positions for the vertical segments of the edges between the boxes.
+    """
     channels: Channels = {}
     x = 0
     for layer in part.layers:
@@ -121,9 +124,10 @@ def _assign_columns(part: Component) -> Channels:
 
 
 def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
-    """Return the start points of bending edges, in the left-to-right order of their vertical segments.
+    """Order the graph edges that change rows so that their lines do not overlap, and return their start points.
 
-    An edge that starts on the row where another ends must bend first, or the two would overlap.
+    The order is that of their vertical segments, left to right. An edge that starts on the row where another ends must
+    bend first.
     """
     arriving: dict[End, set[int]] = {}
     for left, right in steps:
@@ -154,7 +158,7 @@ def _pack(parts: Iterable[Sequence[Box]], width: int) -> None:
 
 
 def _draw_box(drawing: Drawing, box: Box) -> dict[Row, GraphItem]:
-    """Draw a box and return its selectable items by row."""
+    """Draw one box of the constraint graph, and return its selectable labels by row."""
     inner = box.width - 2
     rest = inner - cell_len(box.title) - 2
     drawing.write(box.x, box.y, "╭ ", "dim")

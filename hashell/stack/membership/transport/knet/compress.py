@@ -46,7 +46,10 @@ class Compressor:
         self._compress(b"trial")
 
     def compress(self, data: bytes) -> tuple[int, bytes]:
-        """Return (model number, compressed data), or (0, data) if it is too short or would not shrink."""
+        """Compress a payload, and return knet's id of the algorithm with the compressed bytes.
+
+        Return (0, data) if the payload is too short or would not shrink.
+        """
         if not self.number or len(data) <= self.threshold:
             return 0, data
         packed = self._compress(data)

@@ -71,7 +71,7 @@ class Peer:
         self.last = b""  # the last unicast packet sent to this peer
 
     def has_spare(self, link: Link) -> bool:
-        """Return whether a link other than `link` is up."""
+        """Return whether the peer is reachable over a link other than the given one."""
         return any(other.connected and other is not link for other in self.links.values())
 
 
@@ -107,7 +107,10 @@ class KnetCore:
         self.configure(config)
 
     def configure(self, config: KnetConfig) -> None:
-        """Apply new links and peers. Unchanged links keep their state. Keys are rotated separately, through `keys`."""
+        """Apply a new knet configuration, keeping the state of unchanged links.
+
+        Encryption keys are rotated separately, through `keys`.
+        """
         self.config = config
         self.me = config.node_id
         self.step = min([TICK, *(link.ping_interval for link in config.links)])  #: seconds between calls of `tick`
@@ -211,7 +214,7 @@ class KnetCore:
     # -------------------------------------------------------------- receiving
 
     def received(self, number: int, data: bytes, source: tuple[str, int], now: float) -> None:
-        """Process a datagram received on link `number`. An invalid one raises KnetError and has no effect."""
+        """Decrypt and process a datagram from a knet link. An invalid one raises KnetError and has no effect."""
         clear = self.keys.open(data) if self.keys.active or self.keys.other else data
         if len(clear) >= DATA_FIELDS.size and clear[0] == VERSION and clear[1] == DATA:
             self._data(clear, len(data), source, now)
@@ -286,7 +289,10 @@ class KnetCore:
     # ------------------------------------------------------------------ links
 
     def tick(self, now: float) -> None:
-        """Send due pings and check the links. Call every `step` seconds, followed by `insist`."""
+        """Send the heartbeat pings that are due, and check the health of each knet link.
+
+        Call every `step` seconds, followed by `retry_pings`.
+        """
         for peer in self.peers.values():
             for link in peer.links.values():
                 if now >= link.next_ping:
@@ -296,7 +302,10 @@ class KnetCore:
                     self._watch(peer, link, now)
 
     def insist(self, now: float) -> bool:
-        """Retry unanswered pings on links that are up. Return True if another call is due in `short_step` seconds."""
+        """Resend unanswered pings on knet links that are up, and return whether any were unanswered.
+
+        If so, call again in `short_step` seconds.
+        """
         links = (link for peer in self.peers.values() for link in peer.links.values())
         owing = [link for link in links if link.connected and link.unanswered]
         for link in owing:
@@ -333,7 +342,7 @@ class KnetCore:
             self._search(link, now)
 
     def pause(self, seconds: float) -> None:
-        """Extend the pong deadlines after a stall of this process, so that the links are not blamed for it."""
+        """Extend the ping timeouts by the time this process was stalled, so that no link is wrongly marked down."""
         for peer in self.peers.values():
             for link in peer.links.values():
                 link.last_pong += seconds
@@ -379,7 +388,10 @@ class KnetCore:
         return self._clear_size(link.path.payload()) - LARGEST_HEADER
 
     def _clear_size(self, payload: int) -> int:
-        """Return the largest plaintext that fits in `payload` bytes, under both keys during a key rotation."""
+        """Return how many plaintext bytes fit in a UDP payload of the given size after encryption.
+
+        During a key rotation, the result holds for both keys.
+        """
         keys = [key for key in (self.keys.active, self.keys.other) if key]
         return min((key.clear_size(payload) for key in keys), default=payload)
 

@@ -83,9 +83,9 @@ class Link:
         return self.config.ping_timeout * backoff + 2 * self.counters.latency
 
     def is_silent(self, now: float, spare: bool) -> bool:
-        """Return whether the pong timeout has expired and all retries went unanswered.
+        """Return whether the link should be marked down: its ping timed out and all retries went unanswered.
 
-        A link that has just come up gets more time, unless a `spare` link could take over.
+        A link that has just come up gets more time, unless another link could take over (`spare`).
         """
         timeout = self._timeout(1) if spare else self.pong_timeout
         return now - self.last_pong > timeout and self.unanswered >= TRIES
@@ -105,7 +105,7 @@ class Link:
         return True
 
     def is_overdue(self, now: float) -> bool:
-        """Return whether a pong is overdue and retries remain."""
+        """Return whether a ping should be resent on this link, because its reply is late and retries remain."""
         return 0 < self.unanswered < TRIES and now - self.asked_at > 2 * self.counters.latency
 
     def note_ping(self, now: float, repeated: bool) -> None:
@@ -116,7 +116,7 @@ class Link:
         self.unanswered += 1
 
     def note_pong(self, stamp: bytes, now: float) -> bool:
-        """Record a pong that echoes `stamp`. Return False if it is late, duplicated or unsolicited."""
+        """Record the reply to a ping on this link. Return False if it is late, duplicated or unsolicited."""
         seconds, nanoseconds = _TIME.unpack(stamp)
         regular = _entry(self._history, stamp)
         entry = regular or _entry(self._repeats, stamp)
@@ -167,7 +167,7 @@ class Link:
         self.backoff = _BACKOFF
 
     def ease(self, now: float) -> None:
-        """Gradually reduce the pong timeout to its configured value while the link stays up."""
+        """Gradually reduce a new link's extended ping timeout to the configured value while the link stays up."""
         while self.backoff > 1 and now - self.backoff_at >= _EASE:
             self.backoff -= 1
             self.backoff_at += _EASE

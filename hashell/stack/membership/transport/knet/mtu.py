@@ -42,7 +42,7 @@ class PathMtu:
         return known - HEADERS[self.family] if known else MINIMUM[self.family] - _GUESS_HEADERS[self.family]
 
     def begin(self, now: float) -> None:
-        """Start a search at the previously discovered MTU."""
+        """Start path MTU discovery, trying the previous result first. A configured MTU disables discovery."""
         if self.fixed:
             return
         self.searching = True

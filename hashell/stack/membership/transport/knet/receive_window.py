@@ -29,7 +29,7 @@ class Window:
         self._pieces.clear()
 
     def is_new(self, seq: int) -> bool:
-        """Advance the window to `seq` and return whether that message has not been seen yet."""
+        """Return whether a message's sequence number is not a duplicate, and advance the receive window to it."""
         self._data_since_untimed = True
         if not self._started:
             self._started = True

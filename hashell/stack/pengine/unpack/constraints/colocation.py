@@ -91,9 +91,9 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
 def _add(
     ws: WorkingSet, terms: _ColocationSettings, dependent: Resource, primary: Resource, critical: Resource
 ) -> None:
-    """Add a configured colocation between two resources to the working set, unless its score is 0.
+    """Record a configured colocation between two resources for the scheduler, unless its score is 0.
 
-    Its `influence` defaults to the `critical` meta attribute of the resource passed as `critical`.
+    If the constraint does not set `influence`, the third resource's `critical` meta attribute is the default.
     """
     if terms.score == 0:
         return

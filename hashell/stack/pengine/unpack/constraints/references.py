@@ -34,7 +34,7 @@ class Side:
 def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
     """Return the resource that a constraint refers to by id, or None.
 
-    If the id matches only the name under which a clone instance's history is recorded, return the clone.
+    If the id matches a clone instance only through its operation history, return the whole clone.
     """
     if not id:
         return None
@@ -103,13 +103,19 @@ def report_unknown_resource(ws: WorkingSet, element: _Element, id: str | None) -
 
 
 def expand_tags(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> _Element | None:
-    """Return the constraint with tags and templates expanded, or None if one of its sides names an unknown id."""
+    """Return a constraint with its tags and templates replaced by the resources that they stand for.
+
+    Return None if it refers to an unknown id outside a resource set.
+    """
     expanded = expand_set_tags(ws, element)
     return expand_sides(ws, element, sides) if expanded.find("resource_set") is None else expanded
 
 
 def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
-    """Return a copy of the constraint with the tags in its sets expanded, or the original if unchanged or invalid."""
+    """Return a copy of a constraint in which the tags in resource sets are replaced by their members.
+
+    Return the original if it has no such tags or refers to an unknown id.
+    """
     if element.find("resource_set") is None:
         return element
     copy = deepcopy(element)

@@ -103,7 +103,7 @@ def _agent_changed(ws: WorkingSet, rsc: Resource, node: Node, recorded: tuple[st
 
 
 def _schedule_cleanup(ws: WorkingSet, rsc: Resource, node: Node) -> None:
-    """Schedule deletion of the resource's history on the node, between its stop and start."""
+    """Schedule deletion of a resource's operation history on a node, after it stops and before it restarts."""
     if rsc.failed or node.unclean or not node.online:
         return
     rsc_op(ws, rsc, "delete", node, False)

@@ -31,7 +31,10 @@ def _entries_on(ws: WorkingSet, rsc: Resource, node_name: str) -> list[Entry]:
 def _find(
     ws: WorkingSet, rsc: Resource, node_name: str, task: str, source: str | None = None, target: str | None = None
 ) -> Entry | None:
-    """Return the node's only history entry for this task and migration source or target, or None."""
+    """Return a resource's history entry for an operation on a node, or None unless exactly one matches.
+
+    The search can be limited to a live migration's source or target node.
+    """
     found = [
         entry
         for entry in _entries_on(ws, rsc, node_name)
@@ -79,7 +82,7 @@ def _unknown_on(ws: WorkingSet, rsc: Resource, node_name: str) -> bool:
 def _migration_nodes(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
     """Return the source and target node names from a live migration's history entry, or None if invalid.
 
-    Both must be present, and `node` must be the end that `own` specifies ("source" or "target").
+    Both must be present, and the node that recorded the entry must be on the expected side of the migration.
     """
     source, target = entry.xml.get("migrate_source"), entry.xml.get("migrate_target")
     if not source or not target:

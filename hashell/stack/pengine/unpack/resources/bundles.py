@@ -129,7 +129,7 @@ def _unpack_network(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, ne
 
 
 def _unpack_storage(launch: ContainerSettings, storage: _Element | None) -> bool:
-    """Parse the storage mappings. Return whether the default /var/log mount is still needed."""
+    """Parse a bundle's storage mappings, and return whether the default /var/log mount is still needed."""
     needs_log = True
     if storage is None:
         return needs_log
@@ -191,7 +191,10 @@ def _implicit_mounts(launch: ContainerSettings, needs_log: bool) -> None:
 
 
 def _new_replica(launch: ContainerSettings, offset: int, child: Resource | None) -> Replica:
-    """Create a replica with the next IP address in the range, and add it to the containers' host entries."""
+    """Create a bundle replica with the next address from the bundle's IP range, if it has one.
+
+    The address is also added to the containers' /etc/hosts entries.
+    """
     replica = Replica(offset, child)
     if launch.ip_range_start is not None:
         address = launch.ip_range_start if launch.ip_last is None else _next_ip(launch.ip_last)

@@ -23,9 +23,9 @@ def _count(rsc: Resource, names: tuple[str, ...], default: int) -> int:
 
 
 def bounded_instances(ws: WorkingSet, rsc: Resource, wanted: int, most: int = 1000) -> int:
-    """Limit a requested number of instances so that scheduling takes only seconds, and report any excess.
+    """Cap the number of clone or bundle instances, so that scheduling takes only seconds.
 
-    The limit is `most` or the number of nodes, whichever is larger.
+    The cap (1000 by default) is never below the number of nodes. Exceeding it is reported as a configuration error.
     """
     most = max(most, len(ws.nodes))
     if wanted > most:

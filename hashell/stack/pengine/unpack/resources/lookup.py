@@ -23,7 +23,7 @@ def register(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def set_history_id(ws: WorkingSet, rsc: Resource, id: str | None) -> None:
-    """Set the id under which the resource's history is recorded, or clear it with None."""
+    """Set or clear the alternative id under which a resource appears in the CIB's operation history."""
     index: dict[str, list[Resource]] = ws.caches.setdefault("rsc_by_history", {})
     if rsc.history_id is not None:
         index[rsc.history_id].remove(rsc)

@@ -30,7 +30,7 @@ def is_remote_primitive(element: _Element) -> bool:
 
 
 def add_pairs(parent: _Element, tag: str, id: str, pairs: list[tuple[str, str | None]]) -> None:
-    """Append a set of nvpairs to `parent`, skipping pairs whose value is None."""
+    """Append an attribute set of `<nvpair>` elements to a CIB element, skipping values that are None."""
     block = etree.SubElement(parent, tag, id=id)
     for name, value in pairs:
         if value is not None:

@@ -76,7 +76,11 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
 
 
 def _unpack_meta(ws: WorkingSet, rsc: Resource) -> None:
-    """Fill `rsc.meta` from, in order of precedence: its own XML, its ancestors' XML, rsc_defaults, `parent.meta`."""
+    """Compute a resource's effective meta attributes.
+
+    The order of precedence is its own XML, its ancestors' XML, `rsc_defaults`, then its parent's effective meta
+    attributes.
+    """
     meta = rsc.meta
     for name, value in rsc.xml.items():
         if value.lower() != "#default":

@@ -214,7 +214,7 @@ class Demo:
 
         other = await self.wait("the web site on another node", elsewhere, 120, step=0.01)
         seconds = time.monotonic() - killed
-        fenced = await self.wait("the fencing record", lambda: self._fenced(server, other), 30)
+        fenced = await self.wait("the fencing record", lambda: self._describe_fencing(server, other), 30)
         self.say(f"fencing of {server} confirmed: {fenced}, none of its processes is left")
         self.say(f"{self._url} is served by {other} after {seconds:.2f} s")
         self.say("local nodes are fenced at once; for real hosts, see docs/operate/fast-failover.md")
@@ -299,7 +299,7 @@ class Demo:
             return False
         return bool(board.dc) and sum(node.state == "online" for node in board.nodes) == NODES
 
-    async def _fenced(self, node: str, ask: str) -> str:
+    async def _describe_fencing(self, node: str, ask: str) -> str:
         async with self.cluster(avoid=node) as cluster:
             history = await cluster.fencing_history(node)
         done = [record for record in history if record.state == "success"]

@@ -51,9 +51,9 @@ class Context(ABC):
 
     def board_with_membership(self) -> Board:
         """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
-        from hashell.status.board.build import read_with_ring
+        from hashell.status.board.build import read_with_daemon_state
 
-        return self.connection.result_of(read_with_ring(self.cluster()))
+        return self.connection.result_of(read_with_daemon_state(self.cluster()))
 
     @property
     def is_file(self) -> bool:

@@ -47,7 +47,7 @@ def predict_steps(context: Context, before: Element, after: Element) -> list[Ste
 
 
 def _convert_plan(plan: Plan, devices: set[str]) -> Iterator[Step]:
-    for node, reason in plan.condemned.items():
+    for node, reason in plan.nodes_needing_fencing.items():
         yield Step("fence", "", node, "", "fence", node not in plan.fencing, f"fence {node}: {reason}")
     for change in plan.told():
         name = base_name(change.id)

@@ -102,7 +102,7 @@ class CompletionCache:
 
     def _cached_candidates(self, name: str, folder: str = "") -> list[Candidate]:
         if (name, folder) not in self._disk:
-            self._ask(name, folder)
+            self._queue_load(name, folder)
         return self._disk.get((name, folder), [])
 
     def types(self, standard: str, provider: str = "") -> list[str]:
@@ -119,7 +119,7 @@ class CompletionCache:
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
         name = ":".join(filter(None, (standard, provider, agent)))
         if name not in self._infos:
-            self._ask("info", name)
+            self._queue_load("info", name)
         return self._infos.get(name)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
@@ -175,7 +175,7 @@ class CompletionCache:
     def start(self) -> None:
         self._thread.start()
         for name in _PRELOADED:
-            self._ask(name, "")
+            self._queue_load(name, "")
 
     def stop(self) -> None:
         self._jobs.put(None)
@@ -188,14 +188,14 @@ class CompletionCache:
             del self._disk[key]
         self._jobs.put(("cib", ""))
 
-    def _ask(self, name: str, about: str) -> None:
+    def _queue_load(self, name: str, about: str) -> None:
         if (name, about) not in self._asked:
             self._asked.add((name, about))
             self._jobs.put((name, about))
 
     def _work(self) -> None:
         reader = self._open_reader()
-        self.learn(reader, "cib")
+        self.load_item(reader, "cib")
         while True:
             try:
                 job = self._jobs.get(timeout=_SECONDS)
@@ -204,12 +204,12 @@ class CompletionCache:
             if job is None:
                 break
             try:
-                self.learn(reader, *job)
+                self.load_item(reader, *job)
             except Exception:  # noqa: BLE001, S112  # a failed lookup only means fewer completions
                 continue
         reader.close()
 
-    def learn(self, reader: Reader, name: str, about: str = "") -> None:
+    def load_item(self, reader: Reader, name: str, about: str = "") -> None:
         """Load one item into the cache: the CIB, an agent's metadata, or a category of completion candidates."""
         if name == "cib":
             self.snapshot = reader.look()

@@ -19,7 +19,7 @@ _SECONDS = 15.0
 
 
 @dataclass(frozen=True)
-class Answer:
+class NodeCommandResult:
     """The result of running a shell command on another node.
 
     `said` is the output, or None if the command failed. `silent` is true if the node did not respond.
@@ -38,7 +38,7 @@ class NodeAgents:
 
     def __init__(self, environ: Mapping[str, str], root: Path) -> None:
         self._environ, self._root = environ, root
-        self._known: dict[tuple[str, str, str], list[Answer] | None] = {}
+        self._known: dict[tuple[str, str, str], list[NodeCommandResult] | None] = {}
 
     def forget(self, standard: str, provider: str, agent: str) -> None:
         """Drop an agent from the cache, so that the next lookup queries the nodes again."""
@@ -72,7 +72,7 @@ class NodeAgents:
         answers = run_on_other_nodes(self._environ, command) or ()
         return sorted({name for answer in answers for name in (answer.said or "").split()})
 
-    def _asked(self, standard: str, provider: str, agent: str) -> list[Answer] | None:
+    def _asked(self, standard: str, provider: str, agent: str) -> list[NodeCommandResult] | None:
         key = (standard, provider, agent)
         if key not in self._known:
             self._known[key] = run_on_other_nodes(self._environ, self._command(*key))
@@ -94,7 +94,7 @@ class NodeAgents:
         }.get(standard, "false")
 
 
-def run_on_other_nodes(environ: Mapping[str, str], command: str) -> list[Answer] | None:
+def run_on_other_nodes(environ: Mapping[str, str], command: str) -> list[NodeCommandResult] | None:
     """Run a shell command on all other nodes in parallel. Return their results, or None if the nodes are unknown."""
     try:
         hosts = [host for host in all_hosts(environ) if not host.local]
@@ -104,9 +104,9 @@ def run_on_other_nodes(environ: Mapping[str, str], command: str) -> list[Answer]
         return list(pool.map(lambda host: _run_on_host(host, command), hosts))
 
 
-def _run_on_host(host: Host, command: str) -> Answer:
+def _run_on_host(host: Host, command: str) -> NodeCommandResult:
     try:
         done = replace(host, seconds=_SECONDS).run(command)
     except HashellError:
-        return Answer(host.name, silent=True)
-    return Answer(host.name, done.stdout.decode(errors="replace") if done.returncode == 0 else None)
+        return NodeCommandResult(host.name, silent=True)
+    return NodeCommandResult(host.name, done.stdout.decode(errors="replace") if done.returncode == 0 else None)

@@ -166,13 +166,13 @@ class Workspace:
         self._planned = _canonical_text(self.config), plan
 
     @property
-    def only_planned(self) -> bool:
+    def is_previewed(self) -> bool:
         """Whether the working copy of the CIB is unchanged since the user last previewed its effects."""
         return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
         """Return whether the user has already seen this plan as the latest preview of the uncommitted changes."""
-        return self.only_planned and self._planned[1] == plan
+        return self.is_previewed and self._planned[1] == plan
 
     # -- current CIB -----------------------------------------------------------------------------------------
 

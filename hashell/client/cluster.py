@@ -245,7 +245,7 @@ class Cluster(ABC):
         """Return whether a member runs hashell rather than Pacemaker, as far as that can be determined."""
         return True
 
-    async def silent_controller(self, seconds: float) -> str | None:
+    async def find_unresponsive_controller(self, seconds: float) -> str | None:
         """Check whether the controller daemons of the local node and of the DC respond.
 
         Return this node's name if the local one does not, and "" if the DC's does not. Return None if both respond, or

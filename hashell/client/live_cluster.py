@@ -30,7 +30,7 @@ from hashell.client.diagnostics import (
     failed,
 )
 from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
-from hashell.client.fencing.device_check import FenceTest, ask_device
+from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.peer_fallback import wait_for_fencing_result
 from hashell.client.pending_operations import describe_pending_operations
@@ -46,7 +46,7 @@ from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog.self_fencing_status import obstacle
+from hashell.stack.watchdog.self_fencing_status import find_watchdog_problem
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib import storage_report
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
@@ -224,7 +224,7 @@ class LiveCluster(Cluster):
 
     def _watchdog_error(self, error: CibError) -> HashellError | None:
         """Return the error for a change that was rejected because watchdog fencing is unavailable, or else None."""
-        reason = obstacle(self.settings) if error.rc == Rc.EOPNOTSUPP else ""
+        reason = find_watchdog_problem(self.settings) if error.rc == Rc.EOPNOTSUPP else ""
         return HashellError(Refused(what="the change", reason=reason)) if reason else None
 
     async def release_feature_set(self) -> None:
@@ -350,7 +350,7 @@ class LiveCluster(Cluster):
 
     async def ask_fence_device(self, device: str, node: str) -> FenceTest:
         async with self._fencer() as fencer:
-            return await ask_device(fencer, device, node)
+            return await probe_device(fencer, device, node)
 
     async def fence(
         self, node: str, action: str = "reboot", timeout: float = 120.0, *, asked: float | None = None
@@ -453,7 +453,7 @@ class LiveCluster(Cluster):
         The attribute manager itself does not check ACLs.
         """
         for place in places if os.geteuid() or self._cib.user else ():
-            await self._require_write_access(place.path, place.forgetting)
+            await self._require_write_access(place.path, place.deletion_description)
 
     async def _require_write_access(self, xpath: str, what: str) -> None:
         try:
@@ -470,9 +470,9 @@ class LiveCluster(Cluster):
                 try:
                     await controller.delete_history(place.agent, place.node, place.router, cib_only=not place.online)
                 except Denied:
-                    raise self._error_for_result(place.forgetting, Rc.EACCES) from None
+                    raise self._error_for_result(place.deletion_description, Rc.EACCES) from None
                 except CrmdError as error:
-                    raise HashellError(Refused(what=place.forgetting, reason=str(error))) from None
+                    raise HashellError(Refused(what=place.deletion_description, reason=str(error))) from None
 
     def _has_failed(self, cib: etree._Element, place: HistoryPlace) -> bool:
         path = f"status/node_state[@uname='{place.node}']/lrm/lrm_resources/lrm_resource[@id='{place.agent.id}']"
@@ -505,7 +505,7 @@ class LiveCluster(Cluster):
         except HashellError:
             return False
 
-    async def silent_controller(self, seconds: float) -> str | None:
+    async def find_unresponsive_controller(self, seconds: float) -> str | None:
         from hashell.client.hosts import local_hostname
 
         silent = self.settings.name or local_hostname()

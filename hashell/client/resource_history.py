@@ -38,7 +38,7 @@ class HistoryPlace:
         return f"//node_state[@uname='{self.node}']/lrm/lrm_resources/lrm_resource[@id='{self.agent.id}']"
 
     @property
-    def forgetting(self) -> str:
+    def deletion_description(self) -> str:
         return f"clearing the history of {self.agent.id} on {self.node}"
 
 

@@ -17,7 +17,7 @@ from hashell.settings import NodeSettings, embedded_dir
 
 
 @dataclass(frozen=True)
-class LastKnown:
+class SavedCib:
     """The CIB that a node last saved to disk, with its time (epoch seconds) and a notice to show to the user."""
 
     cib: etree._Element
@@ -25,7 +25,7 @@ class LastKnown:
     words: str
 
 
-def find_saved_cib(source: Source, error: HashellError) -> LastKnown | None:
+def find_saved_cib(source: Source, error: HashellError) -> SavedCib | None:
     """Return the last saved CIB, without status, if `error` means that the cluster is not running.
 
     Return None after any other error, or if the file is missing or unreadable.
@@ -58,7 +58,7 @@ def _read(path: Path) -> etree._Element | None:
     return cib if cib.tag == "cib" else None
 
 
-def _read_saved(settings: NodeSettings) -> LastKnown | None:
+def _read_saved(settings: NodeSettings) -> SavedCib | None:
     path = settings.cib_dir / "cib.xml"
     cib = _read(path)
     if cib is None:
@@ -67,4 +67,4 @@ def _read_saved(settings: NodeSettings) -> LastKnown | None:
 
     when = int(path.stat().st_mtime)
     what = f"showing the configuration that this node saved at {format_local_time(when)}: {path}"
-    return LastKnown(cib, when, f"the cluster is not running here; {what}")
+    return SavedCib(cib, when, f"the cluster is not running here; {what}")

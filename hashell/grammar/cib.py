@@ -168,7 +168,7 @@ class Cib:
             above = above.getparent()
         return above is not None
 
-    def remember(self, element: Element) -> None:
+    def cache_object(self, element: Element) -> None:
         """Add a new configuration object to the cache for lookups by name."""
         self._seen[object_id(element)] = element
 

@@ -84,8 +84,8 @@ class Configuration(Cib):
         style = style or self.style()
         bare = self.normalised(element)
         keyword = keyword_of(element)
-        rendered = render_in_place(bare, element, style, keyword)
-        self._name_agent(rendered, element)
+        rendered = render_object(bare, element, style, keyword)
+        self._qualify_agent_name(rendered, element)
         if not self._survives_round_trip(element, bare, keyword, style):
             whole = self.normalised(element, members=True)
             for comment in [c for c in whole if not one_line and isinstance(c, etree._Comment)]:
@@ -99,7 +99,7 @@ class Configuration(Cib):
             return " ".join(lines.split(" \\\n")) if one_line else "\n".join([*rendered.comments, lines])
         return rendered.one_line() if one_line else rendered.pretty()
 
-    def _name_agent(self, rendered: RenderedStatement, element: Element) -> None:
+    def _qualify_agent_name(self, rendered: RenderedStatement, element: Element) -> None:
         """Spell out `ocf:heartbeat:` in a rendered primitive if its bare agent name would select another provider."""
         kind = element.get("type", "")
         if element.get("provider") != "heartbeat" or element.get("class") != "ocf" or element.get("template"):
@@ -132,7 +132,7 @@ class Configuration(Cib):
             return True
         plain = Style(referenced=style.referenced)
         try:
-            text = render_in_place(bare, element, plain, keyword).one_line()
+            text = render_object(bare, element, plain, keyword).one_line()
             statement = self.parser.parse_line(logical_lines(text)[0])
         except (HashellError, KeyError, IndexError):
             return False
@@ -204,7 +204,7 @@ class Configuration(Cib):
         return [self.top_of(e) for e in elements]
 
 
-def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
+def render_object(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
     """Render a configuration object as a crm statement.
 
     `bare` is the object's normalized copy, which is used except for a fencing topology: that needs the node list of the

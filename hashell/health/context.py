@@ -16,7 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.status.board.build import read_board, read_full_status, read_with_ring
+from hashell.status.board.build import read_board, read_full_status, read_with_daemon_state
 from hashell.status.eligible_nodes import find_eligible_nodes
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.status_collector import read_ring
@@ -40,7 +40,9 @@ class Context:
         self.source = connection.cluster().source
         self.is_live = isinstance(self.source, LiveSource)
         self.settings = self.source.settings if isinstance(self.source, LiveSource) else NodeSettings()
-        self.board = connection.result_of((read_with_ring if self.is_live else read_board)(connection.cluster()))
+        self.board = connection.result_of(
+            (read_with_daemon_state if self.is_live else read_board)(connection.cluster())
+        )
         self.cib = connection.cib().root
         self.ring = connection.run(read_ring(self.settings)) if self.is_live else None
         if scope.peers:

@@ -14,7 +14,7 @@ from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.state import Resource
 from hashell.status.board.problem import abbreviate_names
-from hashell.status.simulation.fault_tolerance import PROMOTED, Outcome, Survival
+from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Outcome
 
 _ID = "failover"
 #: Seconds after which no further node is simulated.
@@ -43,7 +43,7 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
         set_node_attribute(cib, node, f"master-{replica}", "1")
         message = f"assuming that {replica} can be promoted on {node}: its agent decides that only during a failover"
         yield Check(_ID, State.NOTE, message, node=node)
-    survival = Survival(cib.root, 1, context.working_set.now, context.ring)
+    survival = FaultSimulator(cib.root, 1, context.working_set.now, context.ring)
     for loss in (loss for loss in survival.losses if loss.nodes):
         if time.monotonic() < deadline:
             yield from _assess(context, survival, survival.outcome(loss))
@@ -59,7 +59,7 @@ def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
             yield from ((base_name(view.id), node) for node in view.nodes)
 
 
-def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[Check]:
+def _assess(context: Context, survival: FaultSimulator, outcome: Outcome) -> Iterator[Check]:
     (node,) = outcome.loss.nodes
     if not outcome.quorum:
         message = f"the loss of {node} would leave the cluster without quorum"
@@ -89,7 +89,7 @@ def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[
         yield Check(_ID, State.PROBLEM, message, advice, node, first)
 
 
-def _is_bundle_down(bundle: Resource, outcome: Outcome, survival: Survival) -> bool:
+def _is_bundle_down(bundle: Resource, outcome: Outcome, survival: FaultSimulator) -> bool:
     """Return whether a simulated node loss leaves no replica of a bundle running.
 
     Unlike clone instances, replicas have distinct resource ids.

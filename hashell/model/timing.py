@@ -37,7 +37,7 @@ _GRACE_PARTS = 6
 _LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
 
 
-def allows_shortcuts(token: float, consensus: float) -> bool:
+def allows_early_exclusion(token: float, consensus: float) -> bool:
     """Return whether the timeouts are short enough for a majority to exclude an unresponsive node early.
 
     The excluded node still waits for the full consensus timeout, so it stays quorate for longer than the survivors
@@ -86,7 +86,7 @@ class RingTiming:
 
         It assumes that the membership was stable before the split.
         """
-        shortcut = self.token + self.consensus if allows_shortcuts(self.token, self.consensus) else 0.0
+        shortcut = self.token + self.consensus if allows_early_exclusion(self.token, self.consensus) else 0.0
         return max(shortcut, self.hold) + self.quorum_device
 
 

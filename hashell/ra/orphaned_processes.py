@@ -28,7 +28,7 @@ class AgentRecord:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
-    def began(self, pid: int) -> None:
+    def record_start(self, pid: int) -> None:
         """Record a newly started agent process, so that a restarted daemon can kill its process group."""
         try:
             self._folder.mkdir(parents=True, exist_ok=True)

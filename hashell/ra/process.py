@@ -135,7 +135,7 @@ class RunningProcess:
                 extra_groups=os.getgrouplist(account.pw_name, account.pw_gid) if account else None,
             )
         if record:
-            record.began(popen.pid)
+            record.record_start(popen.pid)
         try:
             running = cls(popen, limit, record)
         except OSError as error:

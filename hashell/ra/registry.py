@@ -66,7 +66,7 @@ def standard_classes(
     return classes
 
 
-class MetadataTexts(Protocol):
+class MetadataCache(Protocol):
     """A cache of agent metadata XML. Each entry has a fingerprint of the agent, to detect stale entries."""
 
     def get(self, agent: AgentId, /) -> tuple[object, str] | None: ...
@@ -82,15 +82,15 @@ class AgentRegistry:
     """
 
     def __init__(
-        self, classes: Sequence[AgentClass], secrets: Path | None = None, texts: MetadataTexts | None = None
+        self, classes: Sequence[AgentClass], secrets: Path | None = None, texts: MetadataCache | None = None
     ) -> None:
         self._classes = {c.name: c for c in classes}
         self._secrets = secrets
-        self._texts: MetadataTexts = {} if texts is None else texts
+        self._texts: MetadataCache = {} if texts is None else texts
 
     @classmethod
     def of(
-        cls, settings: NodeSettings, *, with_bundled: bool = True, texts: MetadataTexts | None = None
+        cls, settings: NodeSettings, *, with_bundled: bool = True, texts: MetadataCache | None = None
     ) -> AgentRegistry:
         return cls(standard_classes(settings, with_bundled=with_bundled), secrets_folder(settings.state_dir), texts)
 

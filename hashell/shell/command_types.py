@@ -95,7 +95,7 @@ class Command:
         except OptionError as error:
             raise HashellError(wrong.copy_with(problem=str(error))) from None
         most = self.max_arguments()
-        if len(given) < self.least():
+        if len(given) < self.min_arguments():
             raise HashellError(wrong.copy_with(given=len(given)), exit_code=self.choose_misuse_code(words))
         if most is not None and len(given) > most:
             raise HashellError(wrong.copy_with(given=len(given)))
@@ -116,7 +116,7 @@ class Command:
         most = self.max_arguments()
         if most is not None and self.forms:
             most += any(word.startswith(f"{FORM.name}=") for word in words)
-        fits = count >= self.least() and (most is None or count <= most or bool(self.options))
+        fits = count >= self.min_arguments() and (most is None or count <= most or bool(self.options))
         return ExitCode.ERROR if fits else ExitCode.USAGE
 
     def full_help(self) -> str:
@@ -131,7 +131,7 @@ class Command:
     def usage(self) -> str:
         return " ".join([self.name, *(a.usage() for a in self.args)])
 
-    def least(self) -> int:
+    def min_arguments(self) -> int:
         return sum(not a.optional for a in self.args)
 
     def max_arguments(self) -> int | None:

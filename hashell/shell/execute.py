@@ -267,7 +267,7 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
     work = partial(run_and_wait, session, run)
     if session.output.form == "text" or session.interactive:
         return work()
-    if space.pending and not space.only_planned and not space.was_refused:
+    if space.pending and not space.is_previewed and not space.was_refused:
         return report_change(session, "configure commit", work)
     return session.output.capture(work)[0]  # keeps notes off standard output
 

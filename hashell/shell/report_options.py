@@ -35,19 +35,19 @@ class ReportOptions:
     flags: set[str] = field(default_factory=set)  # letters of the given options that take no value
 
     @property
-    def ending(self) -> str:
+    def archive_suffix(self) -> str:
         """The archive file extension of the report's output path, or "" if it has none."""
         return next((ending for ending in COMPRESSION_BY_SUFFIX if self.dest.endswith(ending)), "")
 
     @property
     def name(self) -> str:
         """The name of the report and of its top directory."""
-        return Path(self.dest).name.removesuffix(self.ending)
+        return Path(self.dest).name.removesuffix(self.archive_suffix)
 
     @property
     def path(self) -> Path:
         """The archive to create or, with -d, the directory."""
-        ending = "" if "d" in self.flags else self.ending or ".tar.gz"
+        ending = "" if "d" in self.flags else self.archive_suffix or ".tar.gz"
         return Path(self.dest).expanduser().with_name(self.name + ending)
 
 

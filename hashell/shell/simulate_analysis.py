@@ -66,13 +66,13 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
 
 
 def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    from hashell.status.simulation.fault_tolerance import Survival, rank
-    from hashell.status.simulation.fault_tolerance_report import render_survival
+    from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
+    from hashell.status.simulation.fault_tolerance_report import render_fault_tolerance
     from hashell.status.simulation.resulting_cib import cib_after_transition
 
-    survival = Survival(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
+    survival = FaultSimulator(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
     ranked = rank(_collect_with_progress(survival.outcomes(), len(survival.losses)))
-    print(render_survival(survival, ranked, options.output_as))
+    print(render_fault_tolerance(survival, ranked, options.output_as))
 
 
 def _read_membership(options: argparse.Namespace) -> RingView | None:

@@ -182,7 +182,12 @@ class Monitor(NavigationActions):
 
     def _feed(self, view: ClusterView) -> Feed:
         ways = EndpointSelector(view)
-        return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
+        return Feed(
+            ways.open,
+            partial(self._came, view),
+            partial(self._handle_connection_state, view),
+            ways.wait_for_better_connection,
+        )
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
         view.came(shot)
@@ -192,7 +197,7 @@ class Monitor(NavigationActions):
             if isinstance(screen, StoryView):
                 screen.request_refresh()
 
-    def _state(self, view: ClusterView, trouble: str) -> None:
+    def _handle_connection_state(self, view: ClusterView, trouble: str) -> None:
         view.trouble = trouble
         self.draw_header()
 

@@ -55,7 +55,7 @@ class EndpointSelector:
         self._view.watched = self._usual
         return source
 
-    async def better(self) -> SnapshotSource:
+    async def wait_for_better_connection(self) -> SnapshotSource:
         """Wait until the monitor can connect through a better node, and return the new connection.
 
         That is the preferred node or, if the current node lacks quorum, a node that has it.

@@ -65,7 +65,9 @@ def test_their_agents_are_listed_once() -> None:
 
 def test_a_cluster_glue_plugin_is_found(tmp_path, monkeypatch):
     def ask_others(environ, command):
-        return [node_agents.Answer("node2", None if subprocess.run(["sh", "-c", command]).returncode else "")]
+        return [
+            node_agents.NodeCommandResult("node2", None if subprocess.run(["sh", "-c", command]).returncode else "")
+        ]
 
     (tmp_path / "external").mkdir()
     (tmp_path / "external/ipmi").touch()

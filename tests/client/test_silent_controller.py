@@ -33,7 +33,7 @@ async def test_the_controller_that_hangs_is_found(answered: tuple[str, ...] | No
         await controller.start()
     cluster = await open_cluster(LiveSource(manager.settings))
     try:
-        assert await cluster.silent_controller(60.0 if silent is None else 0.5) == silent
+        assert await cluster.find_unresponsive_controller(60.0 if silent is None else 0.5) == silent
     finally:
         await cluster.close()
         await controller.close()

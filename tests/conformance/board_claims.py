@@ -76,7 +76,7 @@ def contradictions(cib: etree._Element) -> Iterator[str]:
     for leaf in leaves.values():
         yield from _of_leaf(ws, leaf, texts.get(leaf.id))
     serving = sum(any(_runs(leaf, node) for node in ws.nodes) for leaf in leaves.values())
-    told = board.served()[0] + board.unwatched()
+    told = board.count_running()[0] + board.unwatched()
     if told != serving:
         yield f"the header says that {told} run, and {serving} do"
     yield from _of_needs(cib, board)

@@ -22,7 +22,7 @@ from hashell.stack.pengine import schedule
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.why.explain import ResolvingCase, answers_about
+from hashell.status.why.explain import CauseTracer, answers_about
 from hashell.status.why.explanation_model import Answer
 from tests.conformance.scheduler_runner import cases_dir, load
 
@@ -35,7 +35,7 @@ _LIFTED = ("opt-in", Kind.CAPACITY)
 
 def lies(cib: etree._Element) -> Iterator[str]:
     """The sentences that the engine does not bear out. The CIB has the newest schema."""
-    case = ResolvingCase(cib, _NOW)
+    case = CauseTracer(cib, _NOW)
     nodes = [node for node in case.ws.nodes if not node.is_pacemaker_remote()][:_NODES]
     tops = [top for top in case.ws.resources if top.variant in (Variant.PRIMITIVE, Variant.GROUP)]
     for leaf in [leaf for top in tops for leaf in top.leaves()][:_RESOURCES]:

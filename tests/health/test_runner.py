@@ -103,7 +103,7 @@ def test_gfs2_is_advised_to_freeze(settle: Settle) -> None:
 def test_a_check_that_fails_is_unknown(settle: Settle, hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
     context = settle(WEB)
     assert hashell("cluster", "health").code == 0
-    monkeypatch.setattr(failover, "Survival", Mock(side_effect=failed("no answer", reason="timed-out")))
+    monkeypatch.setattr(failover, "FaultSimulator", Mock(side_effect=failed("no answer", reason="timed-out")))
     assert Report(tuple(run_checks(context))).state is State.UNKNOWN
     assert hashell("cluster", "health").code == 1
 

@@ -28,7 +28,7 @@ def runs(pid: int) -> bool:
 def leave_behind(folder: Path, record: AgentRecord) -> tuple[subprocess.Popen[bytes], int, int]:
     """An agent whose daemon is gone, its helper and the service that it left."""
     agent = subprocess.Popen(["sh", "-c", SCRIPT], cwd=folder, process_group=0, stdout=subprocess.PIPE)
-    record.began(agent.pid)
+    record.record_start(agent.pid)
     assert agent.stdout is not None and agent.stdout.readline() == b"ready\n"
     return agent, int((folder / "helper").read_text()), int((folder / "service").read_text())
 
@@ -53,7 +53,7 @@ async def test_a_process_id_that_was_given_again_is_spared(tmp_path: Path) -> No
     stranger = subprocess.Popen(["sleep", "60"], process_group=0)
     try:
         folder = tmp_path / "agents"
-        AgentRecord(folder).began(stranger.pid)
+        AgentRecord(folder).record_start(stranger.pid)
         noted = folder / str(stranger.pid)
         noted.write_text(str(int(noted.read_text()) - 1))
         assert await AgentRecord(folder).kill_orphans() == 0

@@ -30,7 +30,7 @@ def knowledge(hashell: Hashell, cib_file: Path) -> Iterator[CompletionCache]:
     reader = PromptReader(Session())
     made = CompletionCache(lambda: reader, lambda: None)
     for job in (("cib", ""), ("agents", ""), ("info", "ocf:hashell:webserver")):
-        made.learn(reader, *job)
+        made.load_item(reader, *job)
     yield made
     reader.close()
 
@@ -115,7 +115,7 @@ def test_a_misspelt_agent_is_marked_once_it_is_known_that_there_is_none(knowledg
     text = "primitive n ocf:hashell:webservr "
     assert fault(knowledge, "configure", text) is None
     reader = PromptReader(Session())
-    knowledge.learn(reader, "info", "ocf:hashell:webservr")
+    knowledge.load_item(reader, "info", "ocf:hashell:webservr")
     reader.close()
     word, message = fault(knowledge, "configure", text) or ("", "")
     assert word == "ocf:hashell:webservr" and "did you mean 'ocf:hashell:webserver'?" in message

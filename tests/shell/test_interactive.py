@@ -180,7 +180,7 @@ async def test_completion_sees_the_cluster_as_it_is_now(hashell: Hashell, cib_fi
     completer = TableCompleter(session, knowledge)
 
     def texts() -> list[str]:
-        knowledge.learn(reader, "cib")
+        knowledge.load_item(reader, "cib")
         return [c.text for c in completer.get_completions(Document("node standby n"), CompleteEvent())]
 
     assert texts() == ["node1 ", "node2 ", "node3 "]

@@ -126,4 +126,4 @@ def check(command: str) -> None:
         return
     level = root_level().level(first)
     found = level.command(rest.pop(0)) if level else root_level().command(first)
-    assert found and found.least() <= len(rest) <= (found.max_arguments() or 99), command
+    assert found and found.min_arguments() <= len(rest) <= (found.max_arguments() or 99), command

@@ -116,7 +116,7 @@ class LeaseNetwork(RingNetwork):
         if machine.foreign:
             machine.lease = None
             return
-        silence = compute_report_delay(self.node(node_id).config.totem.with_lease_timing().bridge)
+        silence = compute_report_delay(self.node(node_id).config.totem.with_lease_timing().max_renewal_gap)
         lease = self.make(node_id, self.members, silence, closed=closed)
         machine.lease = RingLease(self.node(node_id), lease, machine, lambda effects: self.apply(node_id, effects))
         machine.lease.wanted = self.wanted
@@ -130,7 +130,7 @@ class LeaseNetwork(RingNetwork):
             lease.addresses = ("10.0.0.1",) if self.machines[node_id].started is not None else ()
             if self.trouble.random() < 0.1:  # news that may be on its way when the ring breaks
                 lease.late = self.trouble.random()
-            lease.lease.silence = compute_report_delay(host.node.timing.with_lease_timing().bridge)
+            lease.lease.silence = compute_report_delay(host.node.timing.with_lease_timing().max_renewal_gap)
             lease.tick(self.machines[node_id].steady_time())
             lease.beat()
             lease.lease.check_invariants()

@@ -52,7 +52,7 @@ class Machine:
         elif job.action == "stop" and job.resource in self.active:
             self._world.judge.stopping(job.resource, self._node)
         if job.resource == REPLICATED:
-            self.replica.begins(job.action)
+            self.replica.record_start(job.action)
         agents = self._agents
         if not job.interval:
             self.changing[job.resource] = job.action

@@ -20,7 +20,7 @@ class Replica:
         self._node = node
         self.primary = False
 
-    def begins(self, action: str) -> None:
+    def record_start(self, action: str) -> None:
         if action == "promote":
             self._node.world.judge.promoting(self._node)
             self.primary = REPLICATED in self._node.machine.active

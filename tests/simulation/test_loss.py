@@ -79,7 +79,7 @@ def test_a_minority_waits_for_the_whole_consensus_timeout() -> None:
     most = network.now - began
     assert network.run_until(lambda: converged(network, [1, 2]), 10)
     totem = network.node(1).config.totem
-    assert most < totem.token + 2 * totem.patience
+    assert most < totem.token + 2 * totem.grace_period
     assert network.now - began > totem.token - totem.hold + totem.consensus
 
 
@@ -289,9 +289,9 @@ def test_a_brisk_ring_gives_a_node_up_no_sooner_than_a_usual_one(token_ms: int, 
     usual = TotemConfig.derive(1, tuple(range(1, nodes + 1)), token_ms, 0)
     """But for the few milliseconds for which an idle ring rests between two rounds."""
     brisk, rest = usual.with_lease_timing(), 0.01 if 150 < token_ms < 600 else 0.0
-    assert brisk.token + brisk.patience - brisk.hold >= usual.token + usual.patience - usual.hold - rest - 1e-9
+    assert brisk.token + brisk.grace_period - brisk.hold >= usual.token + usual.grace_period - usual.hold - rest - 1e-9
     assert brisk.token - brisk.hold >= usual.token - usual.hold - rest - 1e-9
-    assert brisk.bridge <= usual.bridge
+    assert brisk.max_renewal_gap <= usual.max_renewal_gap
 
 
 @pytest.mark.parametrize("stall", [0.3, 0.46])

@@ -137,7 +137,7 @@ def test_a_node_that_not_all_members_hear_is_named_while_it_tries() -> None:
     assert net.run_until(lambda: converged(net, [2, 3]), 10)
     net.start(1)
     net.run(10)
-    assert net.node(3).totem.shut_out(net.now) in ([1], [2])
+    assert net.node(3).totem.find_partly_connected(net.now) in ([1], [2])
     net.heal()
     assert net.run_until(lambda: converged(net), 10)
-    assert [net.node(n).totem.shut_out(net.now) for n in members] == [[], [], []]
+    assert [net.node(n).totem.find_partly_connected(net.now) for n in members] == [[], [], []]

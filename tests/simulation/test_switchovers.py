@@ -52,7 +52,7 @@ def stage(monkeypatch: pytest.MonkeyPatch) -> Stage:
 
 def test_the_judge_sees_a_second_primary(stage: Stage) -> None:
     with pytest.raises(Violation, match="n2 is promoted beside"):
-        stage.n2.machine.replica.begins("promote")
+        stage.n2.machine.replica.record_start("promote")
 
 
 def test_a_primary_whose_controller_is_restarted_is_found_first(stage: Stage) -> None:

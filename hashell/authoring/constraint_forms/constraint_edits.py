@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from hashell.grammar.constraint_text.conditions import DATE, part_of, parts_in
-from hashell.grammar.constraint_text.constraint_descriptions import is_pair, names_in, parts_of, then_action
+from hashell.grammar.constraint_text.conditions import DATE, build_condition_prefix, list_condition_prefixes
+from hashell.grammar.constraint_text.constraint_descriptions import (
+    is_pair,
+    list_resource_prefixes,
+    names_in,
+    then_action,
+)
 from hashell.grammar.constraint_text.constraint_fields import (
     AFTER,
     APART,
@@ -62,7 +67,7 @@ def subject_of(values: Values) -> str:
     return values.get("2.resources" if values["keyword"] == "order" else "1.resources", "")
 
 
-def _other(values: Values) -> str:
+def _primary_resources(values: Values) -> str:
     """Return the resources that a colocation or order constraint makes its dependent resources follow.
 
     For "A with B" or "A after B", that is B. Return '' unless the constraint is a two-sided colocation or order.
@@ -85,9 +90,13 @@ def update_slot(values: Values, slot: str, value: str) -> dict[str, str]:
 
 def _preserve_then_action(old: Values, new: dict[str, str]) -> dict[str, str]:
     """Set an order constraint's `then-action` explicitly if an edit would otherwise change its default."""
-    if old["keyword"] != "order" or new["keyword"] != "order" or len(parts_of(new)) < 2:
+    if old["keyword"] != "order" or new["keyword"] != "order" or len(list_resource_prefixes(new)) < 2:
         return new
-    then = then_action(old) if len(parts_of(old)) == len(parts_of(new)) else new.get("2.action") or "start"
+    then = (
+        then_action(old)
+        if len(list_resource_prefixes(old)) == len(list_resource_prefixes(new))
+        else new.get("2.action") or "start"
+    )
     return new if then_action(new) == then else {**new, "2.action": then}
 
 
@@ -104,14 +113,14 @@ def _apply_slot_change(values: Values, slot: str, value: str) -> dict[str, str]:
         return _change_test(values, new, head, value)
     if slot == "resources":
         return new | {slot: _target(value)}
-    if name == "resources" and not value and len(parts_of(values)) > 2:
+    if name == "resources" and not value and len(list_resource_prefixes(values)) > 2:
         return _remove_resource_set(values, int(head))
     return new
 
 
 def _change_relation(values: Values, slot: str, relation: str) -> dict[str, str]:
     if KEYWORDS[relation] != values["keyword"]:
-        return initial_values(relation, subject_of(values), _other(values)) | {"id": values["id"]}
+        return initial_values(relation, subject_of(values), _primary_resources(values)) | {"id": values["id"]}
     new = {**values, slot: relation}
     head = slot.removesuffix("relation")
     if BY_RULE in (relation, values[slot]) and relation != values[slot]:
@@ -133,9 +142,9 @@ def _change_location(new: dict[str, str], head: str, where: str) -> dict[str, st
     """
     if where != NODES_WHERE:
         return _without_conditions(new, head)
-    if key(part_of(head, 1), "attribute") in new:
+    if key(build_condition_prefix(head, 1), "attribute") in new:
         return new
-    return new | {f"{head}join": "and"} | _condition(part_of(head, 1), "#uname", "eq", "")
+    return new | {f"{head}join": "and"} | _condition(build_condition_prefix(head, 1), "#uname", "eq", "")
 
 
 def _condition(part: str, attribute: str, test: str, value: str) -> dict[str, str]:
@@ -145,7 +154,7 @@ def _condition(part: str, attribute: str, test: str, value: str) -> dict[str, st
 def _conditions(values: Values, head: str) -> list[tuple[str, str, str]]:
     return [
         (values[key(part, "attribute")], values.get(key(part, "test"), ""), values.get(key(part, "value"), ""))
-        for part in parts_in(values, head)
+        for part in list_condition_prefixes(values, head)
     ]
 
 
@@ -160,10 +169,12 @@ def _change_attribute(old: Values, new: dict[str, str], part: str, attribute: st
     """
     head = part[: part.rindex("if")]
     if not attribute:
-        kept = [found for found, each in zip(_conditions(old, head), parts_in(old, head)) if each != part]
+        kept = [
+            found for found, each in zip(_conditions(old, head), list_condition_prefixes(old, head)) if each != part
+        ]
         bare = _without_conditions(old, head)
         for number, condition in enumerate(kept, start=1):
-            bare |= _condition(part_of(head, number), *condition)
+            bare |= _condition(build_condition_prefix(head, number), *condition)
         return bare if kept else bare | {f"{head}where": ""}
     if (attribute == DATE) == (old.get(key(part, "attribute")) == DATE):
         return new
@@ -207,21 +218,24 @@ def additions(values: Values) -> Iterator[tuple[str, str]]:
 def add_clause(values: Values, what: str) -> dict[str, str]:
     """Return a constraint's field values with another rule condition, time limit or resource set added."""
     if what == OTHERS:
-        part, qualifier = str(len(parts_of(values)) + 1), "action" if values["keyword"] == "order" else "role"
+        part, qualifier = (
+            str(len(list_resource_prefixes(values)) + 1),
+            "action" if values["keyword"] == "order" else "role",
+        )
         new = {**values, key(part, "resources"): "", key(part, qualifier): "", key(part, "how"): ""}
         waits = then_action(values) if values["keyword"] == "order" else "start"
         return new if waits == "start" else new | {"2.action": waits}
     if what == AT_TIMES:
-        of_node = _condition(part_of("", 1), "#uname", "eq", values["where"])
+        of_node = _condition(build_condition_prefix("", 1), "#uname", "eq", values["where"])
         return {**values, "where": NODES_WHERE, "role": values.get("only-role", ""), "only-role": "", "join": "and"} | (
-            of_node | _condition(part_of("", 2), DATE, "spec", _CALENDAR)
+            of_node | _condition(build_condition_prefix("", 2), DATE, "spec", _CALENDAR)
         )
-    number = len(list(parts_in(values, ""))) + 1
-    return {**values, "join": what} | _condition(part_of("", number), "#uname", "eq", "")
+    number = len(list(list_condition_prefixes(values, ""))) + 1
+    return {**values, "join": what} | _condition(build_condition_prefix("", number), "#uname", "eq", "")
 
 
 def referenced_resources(values: Values) -> list[str]:
     """Return all resources that a constraint refers to."""
     if values["keyword"] == "location":
         return subject_of(values).split()
-    return [name for part in parts_of(values) for name in names_in(values, part)]
+    return [name for part in list_resource_prefixes(values) for name in names_in(values, part)]

@@ -10,7 +10,7 @@ from hashell.authoring.forms.option_fields import resource_options
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text import constraint_descriptions
-from hashell.grammar.constraint_text.conditions import BUILT_IN, DATE, DATE_TESTS, TESTS, TYPES, test_text
+from hashell.grammar.constraint_text.conditions import BUILT_IN, DATE, DATE_TESTS, TESTS, TYPES, describe_operator
 from hashell.grammar.constraint_text.constraint_fields import BY_RULE, INFINITY, NODES_WHERE
 from hashell.grammar.constraint_text.fragments import Values, key
 from hashell.grammar.syntax_tree import keyword_of
@@ -169,7 +169,7 @@ def _test(config: Configuration, values: Values, part: str) -> tuple[str, str, P
     if values.get(key(part, "attribute")) == DATE:
         return "how it is compared", "choice", [(test, _DATE_ABOUT[test]) for test in DATE_TESTS]
     typed = [f"{kind}:{test}" for kind in reversed(TYPES) for test in TESTS if "defined" not in test]
-    return "how it is compared", "choice", [(test, test_text(test)) for test in [*TESTS, *typed]]
+    return "how it is compared", "choice", [(test, describe_operator(test)) for test in [*TESTS, *typed]]
 
 
 def _value(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:

@@ -11,7 +11,7 @@ from hashell.authoring.forms.element_form import free_id
 from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.constraint_text.constraint_descriptions import pieces_of, sentence
+from hashell.grammar.constraint_text.constraint_descriptions import build_sentence_fragments, sentence
 from hashell.grammar.constraint_text.constraint_fields import read_constraint_fields
 from hashell.grammar.constraint_text.crm_syntax import render_constraint
 from hashell.grammar.constraint_text.fragments import Piece, join_pieces
@@ -56,12 +56,12 @@ class Sentence:
 
     @property
     def about(self) -> str:
-        return join_pieces(pieces_of(self.values))
+        return join_pieces(build_sentence_fragments(self.values))
 
     @property
     def pieces(self) -> tuple[Piece, ...]:
         """The fixed words and editable fields that display this constraint as an English sentence."""
-        shown = [piece for piece in pieces_of(self.values) if not self._is_hidden(piece)]
+        shown = [piece for piece in build_sentence_fragments(self.values) if not self._is_hidden(piece)]
         more = [Piece("+", MORE)] if self._additions() else []
         return (*shown, *more)
 
@@ -72,7 +72,7 @@ class Sentence:
     @property
     def fields(self) -> tuple[Field, ...]:
         """The form fields for all editable parts of this constraint, including its id."""
-        slots = dict.fromkeys(piece.slot for piece in pieces_of(self.values) if piece.slot)
+        slots = dict.fromkeys(piece.slot for piece in build_sentence_fragments(self.values) if piece.slot)
         return (*(self.slot(slot) for slot in slots), self.slot("id"))
 
     def slot(self, slot: str) -> Field:
@@ -136,7 +136,11 @@ class Sentence:
         return found
 
     def _additions(self) -> tuple[Choice, ...]:
-        hidden = [piece.slot for piece in pieces_of(self.values) if piece.slot in _RARE and self._is_hidden(piece)]
+        hidden = [
+            piece.slot
+            for piece in build_sentence_fragments(self.values)
+            if piece.slot in _RARE and self._is_hidden(piece)
+        ]
         found = [*constraint_edits.additions(self.values), *((slot, _RARE[slot]) for slot in hidden)]
         return tuple(Choice(*one) for one in found)
 
@@ -181,7 +185,7 @@ def _suggest_id(config: Configuration, values: Mapping[str, str]) -> str:
     return free_id(config, name if name[0].isalpha() or name[0] == "_" else f"rule-{name}")
 
 
-def rule_of(config: Configuration, name: str) -> Sentence | None:
+def load_sentence(config: Configuration, name: str) -> Sentence | None:
     """Load an existing constraint for editing as an English sentence with fillable fields.
 
     Return None if the id is not that of a constraint, or if the conversion would lose information.
@@ -197,7 +201,7 @@ def rule_of(config: Configuration, name: str) -> Sentence | None:
     return Sentence(config, values, name, tuple(comments_of(element)), before=values)
 
 
-def new_rule(config: Configuration, resource: str, relation: str = constraint_edits.WITH) -> Sentence:
+def new_sentence(config: Configuration, resource: str, relation: str = constraint_edits.WITH) -> Sentence:
     """Start a new constraint for a resource, as an English sentence with fields for the user to fill in."""
     values = constraint_edits.initial_values(relation, resource)
     return Sentence(config, values | {"id": _suggest_id(config, values)})

@@ -75,7 +75,7 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
         runtime = list_runtime_constraints(config.root)
         for key, element in index_objects(config).items():
             if keyword_of(element) in PROPERTY_LIKE:
-                _sort_out_options(element, options.get(key.name, {}), leftovers, prune=prune)
+                _reconcile_omitted_options(element, options.get(key.name, {}), leftovers, prune=prune)
                 if prune and key not in named and element.find("nvpair") is None:
                     detach(element)
             elif key not in named and not key.is_node and element not in runtime:
@@ -164,7 +164,7 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
     return sets
 
 
-def _sort_out_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
+def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
     """Keep or delete the cluster properties or defaults that are in the CIB but not in the applied files.
 
     Options set at run time are kept. Others are deleted if `prune` is set, and otherwise reported as extra.

@@ -60,12 +60,12 @@ class DraftStore:
 
     def hold(self, before: Element, after: Element, command: str) -> None:
         """Write the uncommitted configuration changes to this process's autosave file. Raises HashellError."""
-        self._write(self._held, before, after, command)
+        self._write(self._autosave_path, before, after, command)
 
     def release(self) -> None:
         """Delete this process's autosave file."""
         with suppress(OSError):
-            self._held.unlink()
+            self._autosave_path.unlink()
 
     def _write(self, path: Path, before: Element, after: Element, command: str, others: tuple[str, ...] = ()) -> None:
         whose = "\n".join(dict.fromkeys((describe_user(self._environ), *others)))
@@ -102,13 +102,13 @@ class DraftStore:
         self._adopt_orphaned_autosave()
         found = self._read(current)
         with suppress(OSError):
-            self._path.replace(self._held)
+            self._path.replace(self._autosave_path)
         if found is None:
             self.release()
         return found
 
     @property
-    def _held(self) -> Path:
+    def _autosave_path(self) -> Path:
         """The path of this process's autosave file."""
         return self._path.with_name(f"{self._path.name}.{os.getpid()}.{_process_start_time(os.getpid())}")
 

@@ -65,7 +65,7 @@ class Field:
         wanted = KINDS.get(self.kind)
         return f"cannot be '{value}': {wanted.wanted}" if wanted is not None and not wanted.test(value) else ""
 
-    def may_become(self, value: str) -> bool:
+    def may_become_valid(self, value: str) -> bool:
         """Return whether an invalid field value may be just a partly typed IP address."""
         return self.kind == "ip" and set(value.lower()) <= _OF_ADDRESSES
 

@@ -30,7 +30,7 @@ class FenceTest:
     is_off: bool = False  #: the device reports that the node is off
 
 
-async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
+async def probe_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
     """Test a fence device by querying a node's power status, or with `monitor` if `status` is unsupported."""
     found = next((one for one in await fencer.devices() if one.id == device), None)
     if found is None:

@@ -61,7 +61,9 @@ class SecretDelivery:
             elif problems := [f"{n}: {state}" for n, state in inventory.states(secret).items() if state != OK]:
                 # The secret of a new resource can only be set after the commit.
                 is_new = not found and find_owner(self._old, secret.base.resource) is None
-                self._object(f"secret {secret} is not on all nodes: {'; '.join(problems)}", secret, allow=is_new)
+                self._refuse_or_warn(
+                    f"secret {secret} is not on all nodes: {'; '.join(problems)}", secret, allow=is_new
+                )
         try:
             update.apply(commit)
         except BaseException:
@@ -80,7 +82,7 @@ class SecretDelivery:
                 inventory = Inventory.take(self._old, self._nodes, both)
                 if len({value for one in both for value in inventory.values(one).values()}) != 1:
                     message = f"secret {secret} would keep its stored value instead of taking {former[pair]}"
-                    self._object(message, secret, allow=False)
+                    self._refuse_or_warn(message, secret, allow=False)
 
     def _find_users(self, cib: Element, secrets: Mapping[Secret, str]) -> dict[Secret, list[str]]:
         holders = find_holders(cib, self._nodes, secrets)
@@ -105,9 +107,9 @@ class SecretDelivery:
                 add_ban(draft, secret, node)
                 message += f"; {secret.base.resource} is banned there until it has the value"
             # A new guest node can only be reached after the commit has started it.
-            self._object(message, secret, "sync", allow=node not in self._known)
+            self._refuse_or_warn(message, secret, "sync", allow=node not in self._known)
 
-    def _object(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
+    def _refuse_or_warn(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
         """Raise HashellError for a problem with a secret, or only warn if it is tolerable or the commit is forced."""
         if not (allow or self._force):
             raise failed(

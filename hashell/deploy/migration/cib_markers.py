@@ -16,7 +16,7 @@ from hashell.model.values.scalars import is_true
 
 def set_standby(cib: Cib, turn: RollingMarker) -> None:
     """Put a node in standby while it is changed, unless an administrator already did."""
-    if _is_free(cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby")):
+    if _may_overwrite(cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby")):
         set_node_attribute(cib, turn.node, "standby", "on")
         _rename(
             cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby"),
@@ -26,12 +26,12 @@ def set_standby(cib: Cib, turn: RollingMarker) -> None:
 
 def set_maintenance(cib: Cib, turn: RollingMarker) -> None:
     """Enable maintenance mode, unless an administrator already did."""
-    if _is_free(cib.query.options().source("maintenance-mode")):
+    if _may_overwrite(cib.query.options().source("maintenance-mode")):
         set_option(cib, "maintenance-mode", "true")
         _rename(cib.query.options().source("maintenance-mode"), build_marker_id(cib.root, turn))
 
 
-def _is_free(pair: etree._Element | None) -> bool:
+def _may_overwrite(pair: etree._Element | None) -> bool:
     """Return whether a rolling upgrade or migration may overwrite a standby or maintenance setting.
 
     It may unless an administrator enabled the setting. One left by an earlier rolling run is overwritten, because any

@@ -25,7 +25,7 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
         target = cib.query.resolve(reference)
         if resource is None or target is None:
             continue
-        copied = _find_copied(cib, resource)
+        copied = _find_id_ref_scope(cib, resource)
         if copied and copied.isdisjoint(target.iterancestors()):
             yield CheckWarning(
                 owner=object_id(resource),
@@ -35,7 +35,7 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
             )
 
 
-def _find_copied(cib: Cib, resource: Element) -> set[Element]:
+def _find_id_ref_scope(cib: Cib, resource: Element) -> set[Element]:
     """Return the XML elements that the scheduler copies when it reads a cloned or templated resource.
 
     The resource's `id-ref` attributes resolve only within these elements. The set is empty for any other resource.

@@ -38,7 +38,7 @@ _DAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Su
 _PAIR = re.compile(r'(\w+)=("[^"]*"|\S*)')
 
 
-def part_of(head: str, number: int) -> str:
+def build_condition_prefix(head: str, number: int) -> str:
     """Return the prefix of the form field names for one condition of a rule, such as `if2` for the second.
 
     `head` is the rule's own prefix, which is prepended.
@@ -46,11 +46,11 @@ def part_of(head: str, number: int) -> str:
     return f"{head}if{number}"
 
 
-def parts_in(values: Values, head: str) -> Iterator[str]:
+def list_condition_prefixes(values: Values, head: str) -> Iterator[str]:
     """Yield the form field prefix (`if1`, `if2`, …) of each condition in a constraint's rule."""
     number = 1
-    while key(part_of(head, number), "attribute") in values:
-        yield part_of(head, number)
+    while key(build_condition_prefix(head, number), "attribute") in values:
+        yield build_condition_prefix(head, number)
         number += 1
 
 
@@ -62,7 +62,7 @@ def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
     found = {f"{head}join": rule.get("boolean-op") or "and"}
     for number, element in enumerate(rule.iterchildren("*"), start=1):
         attribute, test, value = _condition(element)
-        part = part_of(head, number)
+        part = build_condition_prefix(head, number)
         found |= {key(part, "attribute"): attribute, key(part, "test"): test, key(part, "value"): value}
     return found
 
@@ -119,7 +119,7 @@ def condition_text(rule: Element) -> str:
 
 def condition_pieces(values: Values, head: str = "") -> list[Piece]:
     pieces: list[Piece] = []
-    for part in parts_in(values, head):
+    for part in list_condition_prefixes(values, head):
         if pieces:
             pieces.append(Piece(values.get(f"{head}join", "and").lower(), f"{head}join"))
         pieces += _describe_condition(values, part)
@@ -128,7 +128,7 @@ def condition_pieces(values: Values, head: str = "") -> list[Piece]:
 
 def has_only_dates(values: Values, head: str) -> bool:
     """Return whether all conditions of a rule are date expressions."""
-    return all(values[key(part, "attribute")] == DATE for part in parts_in(values, head))
+    return all(values[key(part, "attribute")] == DATE for part in list_condition_prefixes(values, head))
 
 
 def _describe_condition(values: Values, part: str) -> list[Piece]:
@@ -139,11 +139,11 @@ def _describe_condition(values: Values, part: str) -> list[Piece]:
     if attribute == DATE:
         said = {"in": _period, "spec": _calendar}.get(test, str)(value)
         return [Piece("the time", slots[0]), Piece(DATE_TESTS.get(test, test), slots[1]), Piece(said, slots[2])]
-    found = [Piece(BUILT_IN.get(attribute, attribute), slots[0]), Piece(test_text(test), slots[1])]
+    found = [Piece(BUILT_IN.get(attribute, attribute), slots[0]), Piece(describe_operator(test), slots[1])]
     return found if test in _ALONE else [*found, Piece(value, slots[2])]
 
 
-def test_text(test: str) -> str:
+def describe_operator(test: str) -> str:
     """Return the English wording of a rule operator, such as `is at least version` for `version:gte`."""
     kind, _, operation = test.rpartition(":")
     return " ".join(filter(None, [TESTS.get(operation, operation), TYPES.get(kind, kind)]))
@@ -183,7 +183,7 @@ def _parse_pairs(value: str) -> dict[str, str]:
 
 def render_conditions(values: Values, head: str) -> str:
     boolean = f" {values.get(f'{head}join', 'and')} "
-    return boolean.join(_render_condition(values, part) for part in parts_in(values, head))
+    return boolean.join(_render_condition(values, part) for part in list_condition_prefixes(values, head))
 
 
 def _render_condition(values: Values, part: str) -> str:

@@ -78,10 +78,10 @@ HOW_TOGETHER = {
 
 def sentence(element: etree._Element) -> str:
     """Describe a constraint in one English sentence."""
-    return join_pieces(pieces_of(read_constraint_fields(element)))
+    return join_pieces(build_sentence_fragments(read_constraint_fields(element)))
 
 
-def pieces_of(values: Values) -> list[Piece]:
+def build_sentence_fragments(values: Values) -> list[Piece]:
     """Describe a constraint in English, as sentence fragments that each name the form field they display."""
     pieces = list(_MAKERS[values["keyword"]](values))
     return [*pieces, Piece(f"({values['also']})")] if values.get("also") else pieces
@@ -142,7 +142,7 @@ def _describe_score(points: str) -> str:
 # -- colocations ---------------------------------------------------------------------------------------------------
 
 
-def parts_of(values: Values) -> list[str]:
+def list_resource_prefixes(values: Values) -> list[str]:
     """Return the numbers ("1", "2", …) that prefix the form fields of a constraint's resources or sets."""
     found: list[str] = []
     while key(str(len(found) + 1), "resources") in values:
@@ -172,7 +172,7 @@ def _describe_set(values: Values, part: str, role: str, ways: dict[str, str]) ->
 
 
 def _colocation(values: Values) -> Iterator[Piece]:
-    relation, parts = values.get("relation", ""), parts_of(values)
+    relation, parts = values.get("relation", ""), list_resource_prefixes(values)
     several = len(names_in(values, "1")) > 1
     yield from _describe_set(values, "1", "when", HOW_TOGETHER)
     if len(parts) == 1:
@@ -196,7 +196,7 @@ def _colocation(values: Values) -> Iterator[Piece]:
 
 def is_pair(values: Values) -> bool:
     """Return whether a constraint relates exactly two individual resources."""
-    parts = parts_of(values)
+    parts = list_resource_prefixes(values)
     return len(parts) == 2 and all(
         len(names_in(values, part)) < 2 and not values.get(key(part, "how")) for part in parts
     )
@@ -234,7 +234,7 @@ def _describe_ordered_pair(values: Values) -> Iterator[Piece]:
 
 def _describe_ordered_sets(values: Values) -> Iterator[Piece]:
     before = ""
-    for part in parts_of(values):
+    for part in list_resource_prefixes(values):
         if part != "1":
             yield Piece(", then")
         action = values.get(key(part, "action")) or "start"
@@ -251,7 +251,7 @@ def _describe_ordered_sets(values: Values) -> Iterator[Piece]:
 
 def _ticket(values: Values) -> Iterator[Piece]:
     several = False
-    for part in parts_of(values):
+    for part in list_resource_prefixes(values):
         if part != "1":
             yield Piece("and")
         several = several or part != "1" or len(names_in(values, part)) > 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from hashell.grammar.constraint_text.conditions import render_conditions
-from hashell.grammar.constraint_text.constraint_descriptions import is_pair, names_in, parts_of
+from hashell.grammar.constraint_text.constraint_descriptions import is_pair, list_resource_prefixes, names_in
 from hashell.grammar.constraint_text.constraint_fields import BY_RULE, INFINITY, NODES_WHERE, clause_prefixes, score_of
 from hashell.grammar.constraint_text.fragments import Values, key
 from hashell.grammar.render.clauses import score_text
@@ -59,7 +59,7 @@ def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
 
     least: the number of resources that this type of constraint takes without sets.
     """
-    parts = parts_of(values)
+    parts = list_resource_prefixes(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")
     if not values.get("sets") and (is_pair(values) if least > 1 else single):
         return [_member(values.get(key(p, "resources"), ""), values.get(key(p, qualifier), "")) for p in parts]

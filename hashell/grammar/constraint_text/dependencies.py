@@ -7,7 +7,7 @@ from itertools import pairwise
 
 from lxml import etree
 
-from hashell.grammar.constraint_text.constraint_descriptions import names_in, parts_of, sentence
+from hashell.grammar.constraint_text.constraint_descriptions import list_resource_prefixes, names_in, sentence
 from hashell.grammar.constraint_text.constraint_fields import (
     AFTER,
     AVOIDS,
@@ -76,7 +76,7 @@ def links_of(values: Values) -> Iterator[Link]:
     if values["keyword"] not in ("colocation", "order"):
         return
     ordered = values["keyword"] == "order"
-    parts = parts_of(values)
+    parts = list_resource_prefixes(values)
     for part in parts:
         if values.get(key(part, "how"), "") not in _SEPARATE:
             for before, after in pairwise(names_in(values, part)):
@@ -103,7 +103,7 @@ def _link(values: Values, part: str, first: str, then: str) -> Link:
 def notes_of(values: Values) -> Iterator[Note]:
     """Yield the effect that a location or ticket constraint has on each resource that it names."""
     if values["keyword"] == "rsc_ticket":
-        for part in parts_of(values):
+        for part in list_resource_prefixes(values):
             for name in names_in(values, part):
                 yield Note(values["id"], NEEDS, name, f"ticket {values['ticket']}")
     if values["keyword"] != "location":

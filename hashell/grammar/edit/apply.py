@@ -304,7 +304,7 @@ class _Applier:
             self.config.section(SECTIONS[statement.keyword][1]).append(element)
             if element.tag in CONTAINERS:
                 self._redirect(element)
-        self.config.remember(element)
+        self.config.cache_object(element)
         was_master = bool(statement.words) and KEYWORDS.get(statement.words[0].text.lower()) == "ms"
         if element.tag == "clone" and self.mode is Mode.CREATE and not was_master:
             add_clone_defaults(self.config, element, self.store)

@@ -92,11 +92,11 @@ def untrace(cib: Cib, name: str, operation: str = "", interval: str = "") -> Non
     found = [op for op in own if delete_pair(op, _TAG, "trace_ra")]
     for op in found:
         delete_pair(op, _TAG, "trace_dir")
-        _drop_bare(op, name)
+        _remove_trace_only_operation(op, name)
     cib.note(f"{name} is not traced any more" if found else f"{name} was not traced")
 
 
-def _drop_bare(op: Element, name: str) -> None:
+def _remove_trace_only_operation(op: Element, name: str) -> None:
     """Remove an operation that was added only for tracing, if it has no settings left."""
     bare = {"id": f"{name}-{op.get('name')}-0", "name": op.get("name"), "interval": "0"}
     holder = op.getparent()

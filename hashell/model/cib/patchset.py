@@ -137,7 +137,7 @@ def _compare(
     result = compare_attributes(old, new, path)
     old_children, new_children = list(old), list(new)
     old_of, new_of = _match(old_children, new_children)
-    moved = _positions(len(old_children), old_of)
+    moved = _find_reordered_children(len(old_children), old_of)
     inner: dict[int, list[etree._Element]] = {}
     gone = 0
     for index, child in enumerate(old_children):
@@ -184,7 +184,7 @@ def _match(old: list[etree._Element], new: list[etree._Element]) -> tuple[list[i
     return old_of, new_of
 
 
-def _positions(count: int, old_of: list[int | None]) -> dict[int, None]:
+def _find_reordered_children(count: int, old_of: list[int | None]) -> dict[int, None]:
     """Return the new indices of the children that were reordered between two versions of an XML element.
 
     `count` is the number of children in the old version.

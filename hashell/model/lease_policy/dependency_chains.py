@@ -53,9 +53,9 @@ class Chains:
             if id not in self.cloned:
                 chains.setdefault(self._root(id), []).append(id)
         for members in chains.values():
-            yield members, self._below(members)
+            yield members, self._find_clone_dependencies(members)
 
-    def tied_to(self, ids: Iterable[str]) -> set[str]:
+    def find_connected(self, ids: Iterable[str]) -> set[str]:
         """Return the given primitives plus every primitive linked to them by groups or constraints.
 
         Links are followed transitively, in both directions and through clones.
@@ -82,7 +82,7 @@ class Chains:
             if clone is None and element.tag != "group":
                 clone = element
             parts = [part for child in element.iterchildren("*") for part in self._read(child, clone)]
-            self._tie(parts)
+            self._merge_chains(parts)
         else:
             return []
         self._parts[id] = parts
@@ -99,9 +99,9 @@ class Chains:
         """
         ids = [constraint.get(name) for name in ("first", "then", "rsc", "with-rsc")]
         ids += self.query.set_members(constraint)
-        self._tie([part for id in ids for part in self.named(id)])
+        self._merge_chains([part for id in ids for part in self.named(id)])
 
-    def _tie(self, parts: list[str]) -> None:
+    def _merge_chains(self, parts: list[str]) -> None:
         """Record that the given primitives depend on each other, by merging their dependency chains.
 
         Cloned primitives belong to no chain, and are recorded as dependencies of the merged one.
@@ -121,7 +121,7 @@ class Chains:
             id = parent
         return id
 
-    def _below(self, members: Iterable[str]) -> list[str]:
+    def _find_clone_dependencies(self, members: Iterable[str]) -> list[str]:
         if not self._stands:
             return []
         found = find_reachable(members, self._stands)

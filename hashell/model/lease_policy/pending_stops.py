@@ -43,10 +43,10 @@ class PendingStopPolicy:
         here = _find_active(next(one.record.iterancestors("node_state")))
         for id in sorted(find_colocated_dependents(self._configuration, self._chains, name) & self._chain.keys()):
             free = here.isdisjoint(self._chain[id]) and self._chains.primitives[id].tag == "primitive"
-            if free and (id not in self._entangled or id in self._running):
+            if free and (id not in self._resources_affecting_others or id in self._running):
                 yield id
 
-    def is_replica(self, one: UnfinishedOperation) -> bool:
+    def is_promotable_stop(self, one: UnfinishedOperation) -> bool:
         """Return whether an unfinished operation is the stop of a promotable clone instance.
 
         The scheduler should not promote such an instance.
@@ -59,7 +59,7 @@ class PendingStopPolicy:
         return {id for status in self._configuration.iterfind("../status") for id in _find_active(status)}
 
     @cached_property
-    def _entangled(self) -> set[str]:
+    def _resources_affecting_others(self) -> set[str]:
         """The ids of the resources that cannot be moved without possibly moving another service or a promoted role.
 
         Their dependency chain is colocated with another chain or with a promotable clone.
@@ -92,7 +92,7 @@ def avoid_stopping_instances(cib: _Element) -> None:
     bans = {(id, one.node): base_name(one.resource) for one in found for id in going.find_movable_dependents(one)}
     for (id, node), name in bans.items():
         add_location_constraint(constraints, f"{_BAN}{len(constraints)}.{name}", id, node, "-INFINITY")
-    for one in filter(going.is_replica, found):
+    for one in filter(going.is_promotable_stop, found):
         id = f"{_BAN}{len(constraints)}.{base_name(one.resource)}"
         add_location_constraint(constraints, id, one.resource, one.node, "-INFINITY", promoted=True)
 

@@ -65,7 +65,7 @@ class SchedulerInputPreparer:
         """
         if not silent or not is_true(cib.get("have-quorum")):
             return False
-        self.learn(cib)
+        self.analyse_configuration(cib)
         doubtful = find_possibly_unclean(cib, strict=self._strict)
         if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
             return False
@@ -89,7 +89,7 @@ class SchedulerInputPreparer:
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:
             return []
-        self.learn(cib)
+        self.analyse_configuration(cib)
         doubtful = find_possibly_unclean(cib, strict=self._strict)
         # Only the scheduler can determine whether a remote node is lost.
         own = [state for state in states if not is_true(state.get("remote_node"))]
@@ -100,7 +100,7 @@ class SchedulerInputPreparer:
         here = {each.get("id") for state in sound for each in active_histories(state)} & self._movable
         return [each for each in gone if each.get("id") in here]
 
-    def learn(self, cib: _Element) -> None:
+    def analyse_configuration(self, cib: _Element) -> None:
         """Compute and cache which resources may fail over before fencing, if the configuration has changed.
 
         Later scheduler runs then need not wait for this analysis.

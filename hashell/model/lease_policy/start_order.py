@@ -18,7 +18,7 @@ _Pair = tuple[str | None, str | None]  # (first, then), with ids as written in c
 
 
 @dataclass
-class Sequences:
+class ResourceOrdering:
     """Records for each primitive which resources stop after it, and which must start before it on its node."""
 
     # The primitives that stop directly after this one. Asymmetrical orders do not count.
@@ -28,7 +28,7 @@ class Sequences:
     grounds: dict[str, set[str]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, cib: _Element) -> Sequences:
+    def of(cls, cib: _Element) -> ResourceOrdering:
         """Derive the resources' start and stop order from a CIB. It is empty if the CIB has no configuration."""
         found, configuration = cls(), cib.find("configuration")
         if configuration is None:

@@ -54,7 +54,7 @@ class UnfinishedOperation(NamedTuple):
         return self.task in ("demote", "promote")
 
     @property
-    def counts_as_down(self) -> bool:
+    def is_reported_stopped(self) -> bool:
         """Whether the operation history already shows the resource as stopped, although its stop is still running.
 
         This is done when the fencing lease blocks the resource's traffic. It may already run elsewhere, and only its
@@ -102,12 +102,14 @@ def find_stops_delaying_join(cib: _Element, node: str) -> tuple[str, ...]:
 
     They are already reported as stopped, because the fencing lease blocks their traffic.
     """
-    return tuple(one.resource for one in find_unfinished_operations(cib) if one.node == node and one.counts_as_down)
+    return tuple(
+        one.resource for one in find_unfinished_operations(cib) if one.node == node and one.is_reported_stopped
+    )
 
 
 def add_pending_entries(cib: _Element) -> list[UnfinishedOperation]:
     """Record the operations that are still running as pending in a CIB copy's history, and return them."""
-    found = [one for one in find_unfinished_operations(cib) if not one.counts_as_down]
+    found = [one for one in find_unfinished_operations(cib) if not one.is_reported_stopped]
     for one in found:
         key = f"{one.resource}_{one.task}_0"
         pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")

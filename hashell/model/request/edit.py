@@ -84,7 +84,7 @@ def modify(cib: etree._Element, section: str | None, options: CallOption, data: 
     where = ensure_section(cib, section)
     if where is None:
         return Rc.EINVAL, None
-    target = find_like(where, payload)
+    target = find_by_tag_and_id(where, payload)
     if target is not None:
         merge(target, payload, options)
         return Rc.OK, None
@@ -101,7 +101,7 @@ def _modify_xpath(cib: etree._Element, path: str, options: CallOption, data: etr
     if not matches:
         return Rc.ENXIO, None
     for match in matches if options & CallOption.MULTIPLE else matches[:1]:
-        target = find_like(match, data)
+        target = find_by_tag_and_id(match, data)
         if target is None:
             return Rc.ENXIO, None
         merge(target, data, options)
@@ -115,7 +115,7 @@ def matches_of(cib: etree._Element, path: str) -> list[etree._Element]:
         return []
 
 
-def find_like(where: etree._Element, payload: etree._Element) -> etree._Element | None:
+def find_by_tag_and_id(where: etree._Element, payload: etree._Element) -> etree._Element | None:
     """Return the first element in a subtree with the same tag and id as the request's payload, or None.
 
     A payload without an id matches only elements without one.
@@ -137,7 +137,7 @@ def merge(target: etree._Element, payload: etree._Element, options: CallOption) 
             _comment(target, child)
         if not isinstance(child.tag, str):
             continue
-        match = child_like(target, child)
+        match = find_matching_child(target, child)
         if match is None:
             target.append(copy_tree(child))
         else:
@@ -151,7 +151,7 @@ def _comment(target: etree._Element, comment: etree._Comment) -> None:
         target.append(copy_tree(comment))
 
 
-def child_like(parent: etree._Element, child: etree._Element) -> etree._Element | None:
+def find_matching_child(parent: etree._Element, child: etree._Element) -> etree._Element | None:
     key = "id" if child.get("id") is not None else "id-ref"
     wanted = child.get(key)
     for candidate in parent.iterchildren(child.tag):
@@ -214,13 +214,13 @@ def delete(cib: etree._Element, section: str | None, options: CallOption, data: 
         return (Rc.EINVAL if section_path(section) is None else Rc.OK), None
     same = payload.tag == where.tag and (payload.tag != "cib" or section == "cib")
     for criterion in [c for c in payload if isinstance(c.tag, str)] if same else [payload]:
-        target = find_with(where, criterion)
+        target = find_by_attributes(where, criterion)
         if target is not None:
             remove(target)
     return Rc.OK, None
 
 
-def find_with(where: etree._Element, criterion: etree._Element) -> etree._Element | None:
+def find_by_attributes(where: etree._Element, criterion: etree._Element) -> etree._Element | None:
     """Return the first descendant that matches a sample element's tag and attributes, ignoring case in values."""
     wanted = [(name, value.lower()) for name, value in attributes(criterion).items()]
     for node in where.iterdescendants(criterion.tag):

@@ -46,7 +46,7 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestC
             return None if rc is None else CibOutcome(rc, cib)
         if len(parts) > 1 or request.op == "cib_commit_transact":
             work.count()
-    if not work.readable():
+    if not work.is_within_limits():
         work.undo()
         return None
     return work.finish()
@@ -63,7 +63,7 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
         return None
     if request.options & (CallOption.XPATH | CallOption.SCORE_UPDATE):
         return None
-    target, parent = edit.find_like(status, data), status
+    target, parent = edit.find_by_tag_and_id(status, data), status
     if target is None and not request.options & CallOption.CAN_CREATE:
         return None
     path = _PathUpdate()
@@ -73,10 +73,10 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
         if len(children) != 1:
             break
         data, parent = children[0], target
-        target = edit.child_like(parent, data)
+        target = edit.find_matching_child(parent, data)
     if target is None:
         path.add(parent, data)
-    if (target is not None and children) or not path.readable():
+    if (target is not None and children) or not path.is_within_limits():
         path.undo()
         return None
     return path.finish(cib)
@@ -101,7 +101,7 @@ class _PathUpdate:
         strip_text(self._added)
         parent.append(self._added)
 
-    def readable(self) -> bool:
+    def is_within_limits(self) -> bool:
         """Return whether the changed elements are within the CIB's depth and size limits."""
         elements = [shallow_copy(target) for _, target in self._changed]
         if self._added is not None:
@@ -163,10 +163,10 @@ def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> li
     if part.section != "status" or data is None or data.tag in ("cib", "status"):
         return None
     if part.op == "cib_delete":
-        target = edit.find_with(status, data)
+        target = edit.find_by_attributes(status, data)
         parent = target.getparent() if target is not None else None
         return [parent] if parent is not None else []
-    target = edit.find_like(status, data)
+    target = edit.find_by_tag_and_id(status, data)
     return [status if target is None else _narrow(target, data)]
 
 
@@ -176,7 +176,7 @@ def _narrow(target: etree._Element, data: etree._Element) -> etree._Element:
         children = [child for child in data if isinstance(child.tag, str)]
         if len(children) != 1 or any(target.get(k) != v for k, v in attributes(data).items()):
             return target
-        match = edit.child_like(target, children[0])
+        match = edit.find_matching_child(target, children[0])
         if match is None:
             return target
         target, data = match, children[0]
@@ -233,7 +233,7 @@ class _StatusUpdate:
             parent.replace(node, self._saved.pop(inner))
         self._saved[scope] = copy
 
-    def readable(self) -> bool:
+    def is_within_limits(self) -> bool:
         """Return whether the changed subtrees are within the CIB's depth and size limits."""
         for scope in self._saved:
             if is_too_deep(scope, LEVELS - sum(1 for _ in scope.iterancestors())):

@@ -42,7 +42,7 @@ _NOT_RUNNING = OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE)
 
 
 @dataclass(frozen=True, slots=True)
-class _View:
+class _AddressState:
     """A virtual IP's network interface, with its desired and its current address settings."""
 
     card: NetworkInterface
@@ -102,7 +102,7 @@ class AddressActions:
         await self._calls.finish(lambda: _undo_add(view, wanted))
         return None
 
-    async def _announce(self, view: _View) -> bool:
+    async def _announce(self, view: _AddressState) -> bool:
         """Announce a new virtual IP to the network, and wait for IPv6 duplicate address detection.
 
         Returns False on a duplicate or timeout. With optimistic detection, the address is announced before detection
@@ -121,14 +121,14 @@ class AddressActions:
                 return False
             certain = not there.flags & TENTATIVE
             if not announced and (certain or there.flags & OPTIMISTIC):
-                self._announcer.begin(placed.address, view.card, lambda: self._is_there(placed))
+                self._announcer.begin(placed.address, view.card, lambda: self._is_assigned(placed))
                 announced = True
             if certain:
                 return True
             await asyncio.sleep(_POLL_SECONDS)
         return False
 
-    async def _is_there(self, placed: AssignedAddress) -> bool:
+    async def _is_assigned(self, placed: AssignedAddress) -> bool:
         try:
             return await self._calls.do(lambda: _present(placed)) is not None
         except OSError:
@@ -152,7 +152,7 @@ def _monitor(wanted: AddressRequest) -> OperationResult | None:
     return None if view is None else _DONE if view.there else _NOT_RUNNING
 
 
-def _add_address(wanted: AddressRequest) -> _View | None:
+def _add_address(wanted: AddressRequest) -> _AddressState | None:
     """Add an address to its interface, unless it is already there."""
     with Netlink() as kernel, ExitStack() as undo:
         view = _inspect(kernel, wanted)
@@ -168,7 +168,7 @@ def _add_address(wanted: AddressRequest) -> _View | None:
     return view
 
 
-def _undo_add(view: _View | None, wanted: AddressRequest) -> None:
+def _undo_add(view: _AddressState | None, wanted: AddressRequest) -> None:
     """Roll back the addition of a virtual IP to its interface."""
     if view is None or view.there:
         return
@@ -203,19 +203,19 @@ def _interface_addresses(kernel: Netlink, placed: AssignedAddress) -> list[Assig
     return kernel.addresses(placed.address.version, placed.card)
 
 
-def _inspect(kernel: Netlink, wanted: AddressRequest) -> _View | None:
+def _inspect(kernel: Netlink, wanted: AddressRequest) -> _AddressState | None:
     """Look up a virtual IP's network interface and current state, or return None to fall back to IPaddr2."""
-    card = kernel.card(wanted.card) if wanted.card else None
+    card = kernel.get_interface(wanted.card) if wanted.card else None
     present = kernel.addresses(wanted.address.version)
     placed = choose_assignment(wanted, card, kernel.routes(wanted.address.version), present)
     if placed is None:
         return None
-    card = card or kernel.card(placed.card)
+    card = card or kernel.get_interface(placed.card)
     label = f"{card.name}:{wanted.label}" if wanted.label else ""
     there = _find(placed, present)
     if not card.ready or len(label) > _LONGEST_LABEL or (there and label and there.label != label):
         return None
-    return _View(card, replace(placed, label=label), there)
+    return _AddressState(card, replace(placed, label=label), there)
 
 
 def _find(placed: AssignedAddress, present: Iterable[AssignedAddress]) -> AssignedAddress | None:

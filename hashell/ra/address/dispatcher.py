@@ -98,6 +98,8 @@ def _interface_name(about: Target) -> str:
         return about.card
     try:
         with Netlink() as kernel:
-            return interface_for(about, kernel.routes(about.address.version), lambda index: kernel.card(index).name)
+            return interface_for(
+                about, kernel.routes(about.address.version), lambda index: kernel.get_interface(index).name
+            )
     except OSError:
         return ""

@@ -54,7 +54,7 @@ class NetworkInterface:
     ready: bool  #: up, with a carrier, and Ethernet
     kind: int = ETHERNET  #: its hardware type
     answers: bool = True  # answers ARP and neighbour solicitations
-    bridged: bool = False  # a bridge port, which forwards other hosts' traffic; set only by `cards`
+    bridged: bool = False  # a bridge port, which forwards other hosts' traffic; set only by `list_interfaces`
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +100,7 @@ class Netlink:
     ) -> None:
         self._socket.close()
 
-    def card(self, which: str | int) -> NetworkInterface:
+    def get_interface(self, which: str | int) -> NetworkInterface:
         """Return an interface by name or index."""
         name = which if isinstance(which, str) else ""
         index = 0 if isinstance(which, str) else which
@@ -110,7 +110,7 @@ class Netlink:
                 return _parse_interface(answer)
         raise OSError(errno.ENODEV, os.strerror(errno.ENODEV))
 
-    def cards(self) -> list[NetworkInterface]:
+    def list_interfaces(self) -> list[NetworkInterface]:
         """Return all interfaces of this network namespace."""
         body = bytes(16) + attribute(29, struct.pack("=I", _SKIP_STATISTICS))
         answers = [answer for kind, answer in self.dump(_GET_LINK, body) if kind == _NEW_LINK]

@@ -65,12 +65,12 @@ def _identify_configuration(snapshot: Snapshot) -> str:
 
 
 def _collect_facts(board: Board) -> dict[str, str]:
-    running, total = board.served()
+    running, total = board.count_running()
     facts = {
         "Nodes online": f"{sum(node.healthy for node in board.nodes)} of {len(board.nodes)}",
         "Running": f"{running} of {total}",
     }
-    others = {"Unmonitored": board.unwatched(), "Unknown": board.unknown() + board.probed()}
+    others = {"Unmonitored": board.unwatched(), "Unknown": board.unknown() + board.count_probing()}
     facts |= {label: str(count) for label, count in others.items() if count}
     return facts | {"Quorum": "Yes" if board.have_quorum else "No", "DC": board.dc or "None"}
 

@@ -208,7 +208,7 @@ def _check_nodes(found: Records, words: list[str]) -> list[str]:
 
 def log(session: Session, words: list[str]) -> None:
     found = session_records(session)
-    _print(session, found.shown(found.lines(_check_nodes(found, words), agents=True)))
+    _print(session, found.filter_verbose(found.lines(_check_nodes(found, words), agents=True)))
 
 
 def events(session: Session, words: list[str]) -> None:
@@ -239,7 +239,7 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
         _print(session, lines)
         return [_redact(replace(line.event, when=line.when, text=line.text)) for line in lines if line.event]
     if not (lines := found.lines(nodes)):
-        session.page(f"no log lines {describe_period(found)}: {found.more()}")
+        session.page(f"no log lines {describe_period(found)}: {found.suggest_wider_search()}")
         return []
     happened = merge_cluster_events(lines, resolve_log_names(session, found))
     shown = [_redact(event) for event in (happened if how else happened[-_LAST:])]

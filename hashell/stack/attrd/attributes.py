@@ -80,7 +80,7 @@ class AttributeTable:
     def get(self, name: str) -> Attribute | None:
         return self._attributes.get(name)
 
-    def make(self, name: str, source: etree._Element) -> Attribute:
+    def get_or_create(self, name: str, source: etree._Element) -> Attribute:
         """Return the named node attribute, creating it from an update message's settings if it is new."""
         found = self._attributes.get(name)
         if found is None:

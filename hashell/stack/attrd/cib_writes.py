@@ -83,7 +83,7 @@ class CibWrites:
         path, options = leftovers_path(host, spared), CallOption.XPATH | CallOption.MULTIPLE
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
-    def swept_too_much(self, number: int, rc: int) -> bool:
+    def may_have_deleted_new_value(self, number: int, rc: int) -> bool:
         """Return whether a cleanup of stale node attributes in the CIB may have deleted one set in the meantime."""
         host, spared = self._spared.pop(number, ("", []))
         if not host or rc == Rc.ENOTCONN:
@@ -113,7 +113,7 @@ class CibWrites:
             return None
         return names_in([output, *output]) if output is not None else []
 
-    def take_placed(self, ids: Mapping[str, str]) -> list[Attribute]:
+    def pop_writable_attributes(self, ids: Mapping[str, str]) -> list[Attribute]:
         """Return the node attributes that can now be written to the CIB because their node's id became known."""
         placed = self._unplaced & ids.keys()
         self._unplaced -= placed

@@ -196,7 +196,7 @@ class AttrdCore:
         if self.table.resumed and self.node in self.members and self.node not in before:
             self._looks_until = now + restart_recovery.LAST_LOOK
             effects.append(SetTimer(_SECOND_LOOK, restart_recovery.SECOND_LOOK))
-        effects += self._write_placed()
+        effects += self._write_deferred()
         return effects + self._apply_election_effects(self.election.check(list(self.members)), now)
 
     def _peer_lost(self, name: str, now: float) -> list[Effect]:
@@ -283,7 +283,7 @@ class AttrdCore:
         if attribute is None:
             if task == "update-delay":
                 return [LogLine("error", f"cannot change the dampening of attribute {name}: it does not exist")]
-            attribute = self.table.make(name, part)
+            attribute = self.table.get_or_create(name, part)
         # ACLs apply to the user who last changed the attribute, not to its creator.
         attribute.user = part.get("attr_user") or outer.get("attr_user") or attribute.user
         effects: list[Effect] = []
@@ -326,7 +326,7 @@ class AttrdCore:
             name, host = child.get("attr_name", ""), child.get("attr_host", "")
             mentioned[(name, host.lower())] = None
             if name and host.lower() == self.node.lower():
-                attribute = self.table.make(name, child)
+                attribute = self.table.get_or_create(name, child)
                 ours = attribute.text(self.node)
                 if ours != child.get("attr_value"):
                     effects.append(self._send(messages.own_value(attribute, self.node, self.node_id, ours)))
@@ -445,10 +445,10 @@ class AttrdCore:
     def _ids(self) -> dict[str, str]:
         return {**self._remotes, **self.known, **{name.lower(): ident for name, ident in self.members.items()}}
 
-    def _write_placed(self) -> list[Effect]:
+    def _write_deferred(self) -> list[Effect]:
         """Write to the CIB the attributes that were deferred for a missing node id that is now known."""
         effects: list[Effect] = []
-        for attribute in self._writes.take_placed(self._ids()):
+        for attribute in self._writes.pop_writable_attributes(self._ids()):
             if self._is_writer():
                 attribute.changed = True
                 effects += self._write(attribute)
@@ -466,10 +466,10 @@ class AttrdCore:
         """Handle the CIB manager's reply to a write or query."""
         if (remotes := self._writes.remotes(call_id, output)) is not None:
             self._remotes = {name.lower(): name for name in remotes}
-            return self._write_placed()
+            return self._write_deferred()
         if self._writes.asked_for_values(call_id):
             return self._adopt_late_values(rc, output, now)
-        if self._writes.swept_too_much(call_id, rc):
+        if self._writes.may_have_deleted_new_value(call_id, rc):
             return self._refresh(now, wiped=True)
         attribute = self._writes.finished(call_id)
         if attribute is None:

@@ -51,7 +51,7 @@ def recover_values(table: AttributeTable, host: str, node_id: str, found: etree.
                 source = etree.Element("op", attr_set_type=kind)
                 if set_id != f"status-{node_id}":
                     source.set("attr_set", set_id)
-                attribute = table.make(pair.get("name", ""), source)
+                attribute = table.get_or_create(pair.get("name", ""), source)
                 if attribute.value(host) is None:
                     value = attribute.entry(host)
                     value.text, value.node_id = pair.get("value"), node_id

@@ -301,7 +301,7 @@ class CibCore:
             return self._ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
             self._knows_terms |= {sender} if element.get(messages.KNOWS_TERMS) else set()
-            return self._compare(sender, element, CibVersion.of(element), self.meetings.ours(sender))
+            return self._compare(sender, element, CibVersion.of(element), self.meetings.get_version_at_join(sender))
         if op == "cib_upgrade":
             return self._upgrade_message(sender, kind, element, for_us, now)
         if element.get("cib_update") == "true":
@@ -629,7 +629,7 @@ class CibCore:
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.mark_newer(sender, theirs)
-        self._transfers.newer_known(theirs)
+        self._transfers.record_newer_version(theirs)
         effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer: {theirs} there, {ours} here")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message
@@ -665,9 +665,13 @@ class CibCore:
 
         Such a peer reports its current CIB version, which may have advanced since it joined.
         """
-        theirs, ours, then = CibVersion.of(root), CibVersion.of(self.document), self.meetings.ours(sender)
+        theirs, ours, then = (
+            CibVersion.of(root),
+            CibVersion.of(self.document),
+            self.meetings.get_version_at_join(sender),
+        )
         if sender in self._renewals:
-            return self._renewals.answered(sender, theirs, self.document)
+            return self._renewals.handle_version_reply(sender, theirs, self.document)
         if root.get("dc-uuid") is not None or self.document.get("dc-uuid") is None:
             return self._compare(sender, answer, theirs, ours)
         # The peer has just started and had no DC yet. One with its own DC would trust our status section.

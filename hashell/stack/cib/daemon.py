@@ -71,7 +71,9 @@ class CibDaemon(Daemon[CibCore]):
             status=loaded.status,
             clock_text=time.ctime,
             groups=unix_groups,
-            unguarded=lambda: "" if self.settings.embedded else self_fencing_status.obstacle(self.settings),
+            unguarded=lambda: (
+                "" if self.settings.embedded else self_fencing_status.find_watchdog_problem(self.settings)
+            ),
             is_provisional=loaded.is_provisional,
             list_discarded=self._list_discarded,
         )

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, find_section, section_path
 from hashell.model.cib.feature_set import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
 from hashell.model.cib.version import counter
-from hashell.model.request.edit import find_like
+from hashell.model.request.edit import find_by_tag_and_id
 
 
 def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
@@ -28,7 +28,7 @@ def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
     if is_feature_set_at_least(effective_feature_set(cib.get("crm_feature_set")), TRANSACTIONS):
         return
     where = find_section(cib, section)
-    if (section_path(section) or "").count("/") == 3 and (where is None or find_like(where, payload) is None):
+    if (section_path(section) or "").count("/") == 3 and (where is None or find_by_tag_and_id(where, payload) is None):
         holder = request.find("cib_calldata")
         assert holder is not None
         etree.SubElement(holder, section).append(payload)

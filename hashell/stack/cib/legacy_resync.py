@@ -48,7 +48,7 @@ class LegacyResyncs:
             *_send(peer, cib),
         ]
 
-    def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
+    def handle_version_reply(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
         """Check whether an outdated peer accepted the CIB sent to it; if not, raise the CIB's epoch to retry."""
         renewal = self._peers[peer]
         if theirs <= renewal.sent:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.request.edit import child_like, matches_of
+from hashell.model.request.edit import find_matching_child, matches_of
 
 _TICKETS = "/cib/status/tickets"
 
@@ -41,7 +41,7 @@ def _has_change(cib: etree._Element, change: etree._Element) -> bool:
 
 def _has_children(parent: etree._Element, wanted: etree._Element) -> bool:
     for child in wanted.iterchildren(etree.Element):
-        found = child_like(parent, child)
+        found = find_matching_child(parent, child)
         if found is None or not set(child.items()) <= set(found.items()) or not _has_children(found, child):
             return False
     return True

@@ -28,7 +28,7 @@ class PeerVersions:
         self._ahead = {name: version for name, version in self._ahead.items() if name in self._met}
         return new
 
-    def ours(self, peer: str) -> CibVersion | None:
+    def get_version_at_join(self, peer: str) -> CibVersion | None:
         """Return the local CIB version at the time the peer joined, or None if it has left."""
         return self._met.get(peer)
 

@@ -87,7 +87,7 @@ class Transfers:
         if not self._expected:
             self._changes.clear()
 
-    def newer_known(self, version: CibVersion) -> None:
+    def record_newer_version(self, version: CibVersion) -> None:
         """Record a peer's CIB version, so that older CIBs still in transit are treated as outdated."""
         least = version._replace(num_updates=0)
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}

@@ -146,7 +146,7 @@ class _Parser:
             self.unknown(name, path, key, line)
             rule = KeyRule()
         self.conf.lines[name] = line
-        stored = self.typed(name, rule, value, line)
+        stored = self.convert_value(name, rule, value, line)
         if stored is not None:
             self.conf.values[name] = stored
 
@@ -162,7 +162,7 @@ class _Parser:
             UnknownKey(place=self.place(line), key=printable(name), suggestion=close[0] if close else "")
         )
 
-    def typed(self, name: str, rule: KeyRule, value: str, line: int) -> CmapValue | None:
+    def convert_value(self, name: str, rule: KeyRule, value: str, line: int) -> CmapValue | None:
         limits = rule.range
         if limits is not None:
             if not value.removeprefix("-").isascii() or not value.removeprefix("-").isdigit():

@@ -98,7 +98,7 @@ class Context:
             self.log("notice", f"cluster feature set is now {kept}")
             self.kept = kept
 
-    def fit(self, element: etree._Element) -> None:
+    def adapt_node_states(self, element: etree._Element) -> None:
         """Convert `<node_state>` elements in place to the older format if the cluster's feature set requires it."""
         if not is_feature_set_at_least(self.kept, TIMES):
             downgrade_node_states(element)
@@ -121,14 +121,14 @@ class Context:
         self.inputs.append((event, data))
 
     @property
-    def counted_silent(self) -> frozenset[int]:
+    def expired_lease_node_ids(self) -> frozenset[int]:
         """The ids of the lost nodes whose fencing lease has expired; empty unless all peers support leases."""
         return self.silent if self.peers.all_support_plans() else frozenset()
 
-    def is_silent(self, name: str) -> bool:
+    def is_lease_expired(self, name: str) -> bool:
         """Return whether the DC may treat a lost node's fencing lease as expired."""
         peer = self.peers.get(name)
-        return peer is not None and peer.node_id in self.counted_silent
+        return peer is not None and peer.node_id in self.expired_lease_node_ids
 
     def remote(self, name: str) -> RemoteNode | None:
         """Return the remote node called `name`, unless a cluster node has the same name."""
@@ -180,7 +180,7 @@ class Context:
         `done(rc, output)` is called in a later turn, except with DISCARD_REPLY.
         """
         if element is not None:
-            self.fit(element)
+            self.adapt_node_states(element)
         self._call_id += 1
         if not options & CallOption.DISCARD_REPLY:
             self.pending_cib[self._call_id] = done
@@ -190,7 +190,7 @@ class Context:
         self.emit(AskCib(self._call_id, op, section, element, options, host, user))
         return self._call_id
 
-    def answered(self, call_id: int) -> CibCallback | None:
+    def pop_cib_callback(self, call_id: int) -> CibCallback | None:
         """Remove a pending CIB request and return its callback, if any."""
         self._deadlines.pop(call_id, None)
         if len(self.pending_cib) == 1 and call_id in self.pending_cib:
@@ -205,7 +205,7 @@ class Context:
     def overdue(self) -> list[tuple[int, CibCallback | None]]:
         """Remove and return the CIB requests that timed out, for example because the answering node left."""
         late = [call for call, deadline in self._deadlines.items() if deadline <= self.now]
-        found = [(call, self.answered(call)) for call in late]
+        found = [(call, self.pop_cib_callback(call)) for call in late]
         if self.pending_cib:
             self.emit(SetTimer(CIB_TIMER, _CIB_CHECK))
         return found

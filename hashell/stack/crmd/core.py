@@ -175,7 +175,7 @@ class Controller(StateMachine):
     def cib_reply(self, call_id: int, rc: int, output: etree._Element | None, now: float) -> list[Effect]:
         """Handle a reply from the CIB manager; `rc` is 0 or a negative error code."""
         self._turn(now)
-        self._answered(self.ctx.answered(call_id), call_id, rc, output)
+        self._answered(self.ctx.pop_cib_callback(call_id), call_id, rc, output)
         self.scheduling.resume_after_updates()
         return self._finish()
 
@@ -242,7 +242,10 @@ class Controller(StateMachine):
     def scheduler_reply(self, reference: str, graph: etree._Element | None, source: str, now: float) -> list[Effect]:
         """Handle the scheduler's transition graph (None on failure); `source` is the path of the saved input."""
         self._turn(now)
-        if not (self.preparation.answered(reference, graph) or self.belated.answered(reference, graph)):
+        if not (
+            self.preparation.handle_scheduler_reply(reference, graph)
+            or self.belated.handle_scheduler_reply(reference, graph)
+        ):
             self.scheduling.scheduled(reference, graph, source)
         return self._finish()
 
@@ -315,7 +318,7 @@ class Controller(StateMachine):
 
     def remote_listens(self, node: str, number: int, listens: bool, now: float) -> list[Effect]:
         """Handle the result of checking whether a remote node's TCP port is open after a failed connection attempt."""
-        return self._dispatch_to_connection(node, now, lambda found: found.listens(number, listens))
+        return self._dispatch_to_connection(node, now, lambda found: found.handle_port_check(number, listens))
 
     def remote_lost(self, node: str, number: int, reason: str, now: float) -> list[Effect]:
         """Handle the unexpected loss of a connection to a Pacemaker Remote node."""
@@ -323,7 +326,7 @@ class Controller(StateMachine):
 
     def remote_poked(self, node: str, now: float) -> list[Effect]:
         """Handle a remote node's reply to a keepalive."""
-        return self._dispatch_to_connection(node, now, lambda found: found.poked())
+        return self._dispatch_to_connection(node, now, lambda found: found.handle_keepalive_reply())
 
     def remote_taken_over(self, node: str, now: float) -> list[Effect]:
         """Handle a remote node's notification that another client has connected to it."""
@@ -403,8 +406,8 @@ class Controller(StateMachine):
             REJOIN_TIMER: self.rejoining.look,
             SHUTDOWN_REQUEST_TIMER: self._verify_shutdown_request,
             INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
-            BELATED_TIMER: self.belated.due,
-            QUIET_TIMER: self.preparation.quiet,
+            BELATED_TIMER: self.belated.start_planning,
+            QUIET_TIMER: self.preparation.start_planning,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
             RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
             REMOTE_BATCH_TIMER: self.te.check_remote_batch,

@@ -86,7 +86,7 @@ class ControllerDaemon(Daemon[Controller]):
             FencerConnection(
                 settings,
                 self._make_callback(lambda core: core.fencing_result),
-                self._fenced,
+                self._handle_fencing_notice,
                 alerter.tell,
                 lambda token: self.core.fencing.is_wanted(token),
             )
@@ -132,7 +132,7 @@ class ControllerDaemon(Daemon[Controller]):
             fx.AnswerRemoteStop: self.remotes.answer_stop,
             fx.OnRemote: self.remotes.do,
             **dict.fromkeys(to_attributes, self.attributes.do),
-            fx.WantLease: lambda effect: self.leases.want(effect.wanted, alone=effect.alone),
+            fx.WantLease: lambda effect: self.leases.set_enabled(effect.wanted, alone=effect.alone),
             fx.BlockVirtualIps: lambda _effect: self.leases.block_virtual_ips(),
         }
 
@@ -170,7 +170,7 @@ class ControllerDaemon(Daemon[Controller]):
         await self.cib_manager.connect(_CONNECT_WAIT)
         await self.executor.connect(_CONNECT_WAIT)
         await self.link.connect()
-        self._pulse.follow(await self.link.token_timeout())
+        self._pulse.set_token_timeout(await self.link.token_timeout())
         self.perform(self.core.start(self.now(), await self.executor.registered()))
         if self.settings.leaves:
             self.core.startup.inherit()
@@ -212,7 +212,7 @@ class ControllerDaemon(Daemon[Controller]):
         cores = os.cpu_count() or 1
         while True:
             await asyncio.sleep(_LOAD_PERIOD)
-            self._pulse.follow(await self.link.token_timeout())  # it can change at run time
+            self._pulse.set_token_timeout(await self.link.token_timeout())  # it can change at run time
             options = self.core.ctx.options
             mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
             self.perform(self.core.load(mode, options.node_action_limit or 2 * cores, self.now()))
@@ -237,7 +237,7 @@ class ControllerDaemon(Daemon[Controller]):
 
         return bring
 
-    def _fenced(self, target: str, action: str, origin: str, ok: bool, late: FencingTiming) -> None:
+    def _handle_fencing_notice(self, target: str, action: str, origin: str, ok: bool, late: FencingTiming) -> None:
         self._make_callback(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)
 
     def _lost(self, what: str) -> None:

@@ -65,7 +65,7 @@ class Membership:
             if not peer.online:
                 self._process_gone(peer, alone=peer.node_id not in fallen)
                 continue
-            self.fencing.peer_came(peer)
+            self.fencing.handle_peer_rejoined(peer)
             if self.ctx.is_dc:
                 self.states.write_arrival(peer)
             else:
@@ -106,8 +106,8 @@ class Membership:
     def silence(self, nodes: Collection[int]) -> None:
         """Record which lost nodes have an expired fencing lease; on the DC, rerun the scheduler if any are new."""
         here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
-        before, self.ctx.silent = self.ctx.counted_silent, frozenset(nodes) - here
-        if self.ctx.is_dc and self.ctx.counted_silent - before:
+        before, self.ctx.silent = self.ctx.expired_lease_node_ids, frozenset(nodes) - here
+        if self.ctx.is_dc and self.ctx.expired_lease_node_ids - before:
             self.te.restart("Fencing leases of lost nodes expired")
 
     def vote(self, sender: str, message: etree._Element) -> None:

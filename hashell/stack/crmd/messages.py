@@ -228,7 +228,7 @@ class Router:
         answer = etree.Element("nodes")
         for peer in self.ctx.peers.all():
             node = etree.SubElement(answer, "node", id=str(peer.node_id), uname=peer.name)
-            if not peer.glimpsed:
+            if not peer.is_state_unknown:
                 node.set("in_ccm", "member" if peer.member else "lost")
         self.ctx.reply(message, answer, "handle_node_list")
 

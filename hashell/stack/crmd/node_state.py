@@ -54,7 +54,7 @@ class NodeStates:
         status, glimpsed = etree.Element("status"), []
         for peer in self.ctx.peers.all():
             state = node_state(peer, origin, "cluster", "peer", "join", "expected")
-            if peer.glimpsed:
+            if peer.is_state_unknown:
                 glimpsed.append(state)
             else:
                 status.append(state)
@@ -75,7 +75,7 @@ class NodeStates:
         known = ("expected",) if peer.expected in ("down", "member") else ()
         fields = ("cluster", "peer", "join", *known)
         state = node_state(peer, "peer_update_callback", *fields)
-        if peer.glimpsed:
+        if peer.is_state_unknown:
             self._update_existing(state)
         else:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)

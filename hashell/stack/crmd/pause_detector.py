@@ -19,7 +19,7 @@ class PauseDetector:
         self.period = _LONGEST
         self._last = now
 
-    def follow(self, token: float) -> None:
+    def set_token_timeout(self, token: float) -> None:
         """Adapt the interval between checks for process pauses to the token timeout (seconds, 0 if unknown)."""
         if token:
             self.period = min(_LONGEST, max(_SHORTEST, token / 4))

@@ -77,7 +77,7 @@ class StateMachine:
         )
         self.te.throttle.local_limit = job_limit
         self.own_load = LoadReporter(self.ctx)
-        self.hosting = RemoteNodeManager(self.ctx, self.lrm, self.te.remote_came)
+        self.hosting = RemoteNodeManager(self.ctx, self.lrm, self.te.handle_remote_connected)
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
         self.lease_recovery = LeaseRecovery(self.ctx, self.lrm, self.joiner, self._confirm)
@@ -265,12 +265,12 @@ class StateMachine:
     def _offer_all(self) -> None:
         self.te.restart("Node join")
         self.join.offer_all()
-        self.te.offered()
+        self.te.handle_join_offered()
 
     def _offer_one(self, message: Any) -> None:
         self.te.restart("Node join")
         self.join.offer_one(message if isinstance(message, etree._Element) else None)
-        self.te.offered()
+        self.te.handle_join_offered()
 
     def _join_request(self, message: Any) -> None:
         if isinstance(message, etree._Element):
@@ -279,7 +279,7 @@ class StateMachine:
 
     def _handle_join_offer(self, message: Any) -> None:
         self.router.inheritance.offered()
-        self.joiner.offered(message)
+        self.joiner.handle_offer(message)
 
     def _join_answer(self, message: Any) -> None:
         if message.get("crm_task") == "join_ack_nack":
@@ -290,10 +290,10 @@ class StateMachine:
             return  # another round or an election has begun while the CIB was written
         if self.startup.leaves:
             self.router.inheritance.take_over(
-                lambda: self._request_shutdown(None), lambda: self.lease_recovery.answered(message)
+                lambda: self._request_shutdown(None), lambda: self.lease_recovery.handle_join_reply(message)
             )
         else:
-            self.lease_recovery.answered(message)
+            self.lease_recovery.handle_join_reply(message)
 
     def _confirm(self, message: etree._Element) -> None:
         """Confirm the join by sending the local resource history to the DC, which then manages the resources."""

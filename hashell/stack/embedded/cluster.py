@@ -266,12 +266,12 @@ class EmbeddedCluster:
         tries += ports[first:] + ports[:first]
         fault = ""
         for port in tries:
-            fault = self._port_fault(port)
+            fault = self._find_bind_error(port)
             if not fault and (claims is None or _claim(port, claims)):
                 return port
         raise HashellError(NoFreePort(reason=fault))
 
-    def _port_fault(self, port: int) -> str:
+    def _find_bind_error(self, port: int) -> str:
         """Return an error message if an embedded node cannot bind this UDP port, or '' if all can."""
         for name in self.names:
             with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:

@@ -58,7 +58,7 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
         raise ForgetRefused("a resource uses it, so it may be active on another node; delete that resource first")
     note = notes / address
     known = note.exists()
-    if known and _is_remembered(resource := read_note(note)[1], cib, note.stat().st_mtime):
+    if known and _has_stale_history(resource := read_note(note)[1], cib, note.stat().st_mtime):
         remedy = f"`hashell resource refresh {resource}` first"
         raise ForgetRefused(
             f"the cluster still has the history of {resource} and will stop it when maintenance ends; {remedy}"
@@ -97,7 +97,7 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
     return False
 
 
-def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
+def _has_stale_history(resource: str, cib: etree._Element, noted: float) -> bool:
     """Return whether the CIB still has operation history from before an IP resource was deleted or changed.
 
     If that change were reverted, the cluster would not probe for the address. `noted` is the address's start time in

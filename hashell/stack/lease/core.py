@@ -165,7 +165,7 @@ class Lease:
         first = dict(terms.company).get(self.me)
         return first is not None and (self._anchor - first) % _NUMBERS < _NUMBERS // 2
 
-    def give_up_doubt(self) -> bool:
+    def assume_excluded(self) -> bool:
         """Assume that a majority excluded this node, because some members will never report whether it did.
 
         Return True if peers may have relied on its addresses being blocked.

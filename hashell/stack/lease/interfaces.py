@@ -61,7 +61,7 @@ def list_interfaces() -> list[EgressInterface]:
                 # Local traffic passes the bridge device first, unless the port has its own addresses.
                 card.kind != LOOPBACK and (not card.bridged or card.index in own),
             )
-            for card in kernel.cards()
+            for card in kernel.list_interfaces()
         ]
 
 
@@ -77,7 +77,7 @@ def list_answering() -> set[str]:
     This excludes lo and dummy0, where the real servers of a load balancer hold its address.
     """
     with Netlink() as kernel:
-        answering = {card.index for card in kernel.cards() if card.answers}
+        answering = {card.index for card in kernel.list_interfaces() if card.answers}
         found = [one for version in (4, 6) for one in kernel.addresses(version)]
         return {str(one.address) for one in found if one.card in answering}
 

@@ -31,7 +31,7 @@ class LatencyHistory:
         """Return the longest delay of the last hour in seconds, or 0 if none was recorded."""
         return max(self._recent_maxima(steady), default=0.0)
 
-    def usual(self, steady: float) -> float:
+    def compute_typical_peak(self, steady: float) -> float:
         """Return the typical peak latency of the last hour in seconds, ignoring outliers.
 
         This is roughly the 95th percentile of each minute's maximum, always excluding the highest.

@@ -70,7 +70,9 @@ class LeaseHolder:
         self._elsewhere: dict[str, float] = {}  # when each address was last seen on another node
         config = host.node.config.totem
         self._timing = host.node.timing
-        lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.with_lease_timing().bridge))
+        lease = Lease(
+            host.node.node_id, config.members, compute_report_delay(self._timing.with_lease_timing().max_renewal_gap)
+        )
         self.ring = RingLease(host.node, lease, self, host.perform, os.getpid())
 
     # -------------------------------------------------------------- lifecycle
@@ -168,7 +170,7 @@ class LeaseHolder:
         ring.names = {each.nodeid: each.name for each in self.host.facts.nodes}
         if (timing := node.timing) != self._timing:
             self._timing = timing
-            ring.lease.silence = compute_report_delay(timing.with_lease_timing().bridge)
+            ring.lease.silence = compute_report_delay(timing.with_lease_timing().max_renewal_gap)
         # A voter has no resource manager to request leases, but the other nodes get theirs only after it has announced
         # its report delay.
         voter = self.host.facts.local.only_ring

@@ -208,7 +208,7 @@ class RingHost:
         lost = self.stalls.tick(read_clocks(self.now()))
         if lost:
             log.warning("the membership daemon did not run for %.1f s: %s", lost, self.stalls.cause)
-            self.node.totem.stalled(lost)
+            self.node.totem.record_stall(lost)
 
     def perform(self, effects: list[Effect]) -> None:
         """Execute, in order, the I/O requests (effects) that the membership state machine returned."""

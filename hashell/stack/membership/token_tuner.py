@@ -63,7 +63,7 @@ class TokenTuner:
             self._need = TokenEstimator(file, now, host.storage.token_need())
         self._need.late(host.stalls.lateness.worst(host.now()), host.node.totem.rotation_time, now)
         self._common.tick(self._need.milliseconds(now), self._need.alarms(now), host.now())
-        self._remember(self._need.text())
+        self._save_history(self._need.text())
         self._publish()
 
     def _record_false_alarm(self, token: float) -> None:
@@ -73,7 +73,7 @@ class TokenTuner:
             )
             self._need.false_alarm(token, time.time())
 
-    def _remember(self, text: str) -> None:
+    def _save_history(self, text: str) -> None:
         """Save the token timeout history if it changed, in a thread so that the ring does not wait for the disk."""
         if text != self._written and not self._tasks:
             self._written = text

@@ -176,7 +176,7 @@ class Qdevice:
         elif name == "vote" and self.vote is not None:
             self._cast()
         elif name == "heuristics" and self.state is State.RUNNING and self._listed:
-            self._examine(self.config.heuristics_timeout)
+            self._request_heuristics(self.config.heuristics_timeout)
         return self._take()
 
     def heuristics_finished(self, number: int, passed: bool) -> list[Effect]:
@@ -282,13 +282,13 @@ class Qdevice:
         if self.config.heuristics == "off":
             self._list_members()
         else:
-            self._examine(self.config.heuristics_sync_timeout)
+            self._request_heuristics(self.config.heuristics_sync_timeout)
 
     def _list_members(self) -> None:
         self._listed = True
         self._send(m.membership_list(self._next(), self.ring, self.members, self.heuristics))
 
-    def _examine(self, seconds: float) -> None:
+    def _request_heuristics(self, seconds: float) -> None:
         self._examination += 1
         self._out += [CancelTimer("heuristics"), RunHeuristics(self._examination, seconds)]
 

@@ -153,7 +153,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
             Close: lambda _effect: self._disconnect(),
             Send: self._send,
             StartTls: lambda _effect: self.tasks.start(self._secure()),
-            RunHeuristics: self._examine,
+            RunHeuristics: self._start_heuristics,
         }
 
     def make_core(self) -> Qdevice:
@@ -229,7 +229,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         except (CorosyncError, OSError, TimeoutError) as error:
             log.warning("the quorum device cannot read the nodelist: %s", error)
 
-    def _examine(self, effect: RunHeuristics) -> None:
+    def _start_heuristics(self, effect: RunHeuristics) -> None:
         if self._examination is not None:
             self._examination.cancel()
         self._examination = self.tasks.start(self._run_heuristics(effect))

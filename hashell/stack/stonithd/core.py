@@ -283,14 +283,14 @@ class Fencer(Operations):
             effects.append(self._greeting())
         effects += self._telling.handle_membership(before, members, joined)
         for name in joined:
-            for drive in self._drives_for(name):
+            for drive in self._find_owned_operations(name):
                 effects += self._announce_timeout(
                     drive, watchdog_wait.handle_target_return(drive, resumed=name in resumed)
                 )
         for name in left:
             for drive in list(self._drives.values()):
                 effects += self._announce_timeout(drive, coordinator.peer_lost(drive, name))
-            for op in [o for o in self.history.ops.values() if o.pending and self._in_charge_of(o) == name]:
+            for op in [o for o in self.history.ops.values() if o.pending and self._find_coordinator(o) == name]:
                 if op.id not in self._drives:
                     op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
                     effects += self._finish(op, at.wall)
@@ -324,10 +324,10 @@ class Fencer(Operations):
         return SendPeer(self._process.add_identity(self._selves.greeting()))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        if self._marks.is_another(sender, element):
+        if self._marks.detect_restart(sender, element):
             self._needless.heard([sender], ())
         effects = self._selves.record_greeting(sender, element)
-        for drive in self._drives_for(sender):
+        for drive in self._find_owned_operations(sender):
             effects += watchdog_wait.handle_target_greeting(drive, self._marks.of(sender))
         return effects
 
@@ -373,7 +373,7 @@ class Fencer(Operations):
             ]
         op = FenceOp.from_request(element, at.fresh, target, action, self.local, at.wall)
         self.history.add(self._needless.note(op, at.now))
-        return self._own(op, element, data, relay)
+        return self._start_coordinating(op, element, data, relay)
 
     def _peer_timeout(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Forward a peer's updated timeout for a fencing operation to the local clients that wait for it."""
@@ -462,7 +462,7 @@ class Fencer(Operations):
 
     def timer(self, name: str, at: InputContext) -> list[Effect]:
         if name == history_sync.TIMER:
-            return self._telling.over()
+            return self._telling.send_scheduled_broadcast()
         kind, _, rest = name.partition(":")
         if kind == "run":
             return self.runs.timer(int(rest), at.now)
@@ -481,7 +481,7 @@ class Fencer(Operations):
             member = self._is_alive(drive.op.target)
             return self._announce_timeout(drive, watchdog_wait.finish_wait(drive, member=member, quorate=self._quorate))
         if what == "again":
-            has_watchdog, _ = self._selves.does(drive.op.target, member=True)
+            has_watchdog, _ = self._selves.check_watchdog(drive.op.target, member=True)
             return self._announce_timeout(drive, coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._announce_timeout(drive, coordinator.handle_action_result(drive, drive.peer, timed_out))

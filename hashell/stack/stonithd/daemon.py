@@ -66,7 +66,7 @@ class NoWatchdog(Diagnostic):
     )
 
 
-def _moment() -> InputContext:
+def _make_input_context() -> InputContext:
     return InputContext(time.monotonic(), time.time(), str(uuid.uuid4()), random.getrandbits(30))
 
 
@@ -83,7 +83,7 @@ class FencerDaemon(Daemon[Fencer]):
     acknowledgement = MappingProxyType({"function": "handle_notify_request"})
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
-        super().__init__(settings, stop, "stonithd", clock=_moment)
+        super().__init__(settings, stop, "stonithd", clock=_make_input_context)
         env = daemon_environment(settings, os.environ, sys.executable)
         env["PCMK_service"] = "pacemaker-fenced"
         self._record = AgentRecord(settings.run_dir / "agents-stonithd")
@@ -92,7 +92,7 @@ class FencerDaemon(Daemon[Fencer]):
         self._rebuild: asyncio.Handle | None = None
         self._keeping = asyncio.Lock()
         self._timing = self.own(TimingTracker(settings))
-        self.join("stonith-ng", on_quorum=self._ring, before_joining=self._timing.connect)
+        self.join("stonith-ng", on_quorum=self._handle_quorum, before_joining=self._timing.connect)
         rules = self.own(AclChecker(settings, "stonith-ng"))
         self.serve("stonith-ng", gate=Gate("stonith-ng", rules.permit))
         self.actions |= {
@@ -111,7 +111,7 @@ class FencerDaemon(Daemon[Fencer]):
         await self._record.kill_orphans()
         await self.link.connect()
         await self.listen()
-        self.tasks.start(self.keep_cib("stonith-ng", self._configure, self._cib_lost, self._changed))
+        self.tasks.start(self.keep_cib("stonith-ng", self._configure, self._cib_lost, self._handle_cib_change))
         self.tasks.start(self._poll_watchdog())
         self.tasks.start(keep_secrets_synced(self.settings, self.link.name, lambda: self.cib.cib))
 
@@ -144,7 +144,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     # --- the CIB
 
-    def _changed(self, notification: etree._Element | None) -> None:
+    def _handle_cib_change(self, notification: etree._Element | None) -> None:
         if notification is not None and not concerns_fencing(notification):
             return
         if self._rebuild is None:
@@ -173,7 +173,7 @@ class FencerDaemon(Daemon[Fencer]):
         resumed = [peer.name for peer in joined if peer.resumed]
         self.perform(self.core.members(names[0], names[1], names[2], self.now(), resumed))
 
-    def _ring(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
+    def _handle_quorum(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
         self.core.set_timing(self._timing.current, self.now())
         self.perform(self.core.set_membership([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate))
 

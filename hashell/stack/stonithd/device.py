@@ -112,18 +112,18 @@ class Device:
             return name in listed or name in self.aliases
         return self.listed_at is not None and self.aliases.get(name, name).lower() in listed
 
-    def effective(self, action: str) -> str:
+    def effective_action(self, action: str) -> str:
         """Return the action to run: `off` instead of `reboot` if the agent cannot reboot."""
         return "off" if action == "reboot" and Support.REBOOT not in self.support else action
 
     def timeout(self, action: str) -> int | None:
         """Return an action's configured timeout in seconds, or None."""
-        return ms_to_s(interval_ms(self.params.get(f"pcmk_{self.effective(action)}_timeout"))) or None
+        return ms_to_s(interval_ms(self.params.get(f"pcmk_{self.effective_action(action)}_timeout"))) or None
 
     def retries(self, action: str) -> int:
         """Return the total number of attempts for an action, at least 1."""
         try:
-            return max(1, int(self.params.get(f"pcmk_{self.effective(action)}_retries", "2")))
+            return max(1, int(self.params.get(f"pcmk_{self.effective_action(action)}_retries", "2")))
         except ValueError:
             return 2
 
@@ -173,7 +173,7 @@ class Device:
         declared = [parameter.name for parameter in self.meta.parameters] if self.meta else []
         if self.agent == "fence_legacy" or not self.agent.startswith("fence_"):
             declared = []  # cluster-glue plugins take the node's name; their `port` is a network port
-        return agent_arguments(self.params, declared, self.effective(action), target, nodeid)
+        return agent_arguments(self.params, declared, self.effective_action(action), target, nodeid)
 
 
 def _without_meta_params(params: dict[str, str]) -> dict[str, str]:

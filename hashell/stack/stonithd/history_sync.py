@@ -59,7 +59,7 @@ class HistoryBroadcaster:
         self._due = True
         return [SetTimer(TIMER, _TURN * (1 + sorted(members).index(self._local)))]
 
-    def over(self) -> list[Effect]:
+    def send_scheduled_broadcast(self) -> list[Effect]:
         """Send the scheduled broadcast of the fencing history, unless a peer has sent all its entries meanwhile."""
         due, self._due = self._due, False
         return [self._all()] if due else []

@@ -71,7 +71,7 @@ class Operations:
         others = [name for name in self._members if name.lower() != self.local.lower()]
         if op.target.lower() == self.local.lower() and others and op.action != "on":
             return self._relay(op, call.element, data, others[0])
-        return self._own(op, call.element, data, "")
+        return self._start_coordinating(op, call.element, data, "")
 
     def _can_merge(self, twin: FenceOp, op: FenceOp) -> bool:
         """Return whether a new fencing request may share the result of an identical pending operation.
@@ -93,7 +93,7 @@ class Operations:
             SendPeer(message, to),
         ]
 
-    def _in_charge_of(self, op: FenceOp) -> str:
+    def _find_coordinator(self, op: FenceOp) -> str:
         """Return the name of the node that coordinates a fencing operation.
 
         That is the requesting node, unless the request was relayed to a peer.
@@ -110,7 +110,9 @@ class Operations:
             return not op.outvoted
         return op.arrival is not None and bool(self._marks.of(op.origin).mark)
 
-    def _own(self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str) -> list[Effect]:
+    def _start_coordinating(
+        self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str
+    ) -> list[Effect]:
         """Start a fencing operation with the local node as its coordinator.
 
         `data` is the element of the request that names the target.
@@ -124,7 +126,7 @@ class Operations:
             op, call, timeout, delay, list(self._members), levels, needless, relay, self.table.stay_off()
         )
         member = self._execution.is_member(op.target)
-        drive.fences_itself, drive.last = self._selves.does(op.target, member=member)
+        drive.fences_itself, drive.last = self._selves.check_watchdog(op.target, member=member)
         drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
@@ -134,7 +136,7 @@ class Operations:
             ]
         return self._announce_timeout(drive, coordinator.begin(drive))
 
-    def _drives_for(self, target: str) -> list[OwnedOperation]:
+    def _find_owned_operations(self, target: str) -> list[OwnedOperation]:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
 
     def _announce_timeout(self, drive: OwnedOperation, effects: list[Effect]) -> list[Effect]:

@@ -60,7 +60,7 @@ class PeerIdentities:
     def resumed(self, nodes: Iterable[str]) -> None:
         self._believed.update(node.lower() for node in nodes)
 
-    def is_another(self, sender: str, greeting: etree._Element) -> bool:
+    def detect_restart(self, sender: str, greeting: etree._Element) -> bool:
         """Record the process identity that a peer fencer announces, and return whether it restarted unnoticed."""
         name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
         mistaken = name in self._believed and self._known.get(name, process) != process

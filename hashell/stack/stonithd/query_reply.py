@@ -29,7 +29,7 @@ def device_list(
         item.set("st_monitor_verified", str(int(device.verified)))
         item.set("st_device_support_flags", str(int(device.support)))
         if action in FENCING_ACTIONS:
-            _action_details(item, device, device.effective(action), target)
+            _action_details(item, device, device.effective_action(action), target)
             _mark(item, not target or permitted(device, action))
             if action == "reboot":
                 for other in ("off", "on"):

@@ -120,7 +120,7 @@ class SelfFencing:
         detection = max(self._detections, default=0.0)
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
-    def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
+    def check_watchdog(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
         """Return (usable, error): whether a node can be fenced by waiting for its watchdog to reset it.
 
         The error is None unless watchdog fencing applies to the node but its watchdog is absent or unknown. Remote

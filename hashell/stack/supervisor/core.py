@@ -344,7 +344,7 @@ class Supervisor:
 
     def _exited_in_stop(self, child: _Child, code: int, now: float) -> list[Effect]:
         name = child.spec.name
-        if self._helps_to_stop(child, now):
+        if self._should_restart_during_shutdown(child, now):
             return [Spawn(name)]
         effects: list[Effect] = [CancelTimer(f"kill {name}")]
         if name != CONTROLLER:
@@ -375,7 +375,7 @@ class Supervisor:
     def _has_ring(self) -> bool:
         return self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
 
-    def _helps_to_stop(self, child: _Child, now: float) -> bool:
+    def _should_restart_during_shutdown(self, child: _Child, now: float) -> bool:
         """Return whether to restart a daemon that died while the node is shutting down.
 
         The controller would otherwise wait forever for the scheduler, or for the attribute manager that announces the

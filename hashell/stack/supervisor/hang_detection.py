@@ -45,7 +45,7 @@ class HangDetector:
         self.idle = 0.0  #: seconds in which it could have answered
         self._whole = 0.0
 
-    def begins(self, now: float) -> None:
+    def record_start(self, now: float) -> None:
         """Reset hang detection for a daemon that has just been started or restarted."""
         self._began, self._answered = now, False
         self._reset()
@@ -61,7 +61,7 @@ class HangDetector:
         if now - self._began > _CALM:
             self._patience = HANG_TIMEOUT
 
-    def lasts(self, late: float, life: ProcessActivity) -> bool:
+    def record_missed_check(self, late: float, life: ProcessActivity) -> bool:
         """Record a missed liveness check, and return whether the daemon now counts as hung.
 
         `late` is the supervisor's own delay in seconds, which is not counted against the daemon.
@@ -77,7 +77,7 @@ class HangDetector:
         self._give_up()
         return True
 
-    def hangs_too(self) -> bool:
+    def is_nearly_hung(self) -> bool:
         """Return whether this daemon is within one check interval of being declared hung.
 
         If so, it is killed together with another daemon that has hung.

@@ -67,12 +67,12 @@ class LivenessChecks:
             pid = pids.get(name, 0)
             if pid != asked.pid:
                 asked.pid, asked.waiting = pid, False
-                asked.silence.begins(time.monotonic())
+                asked.silence.record_start(time.monotonic())
                 self._withdraw(asked)
             if not pid:
                 continue
             if asked.waiting:
-                hangs = asked.silence.lasts(late, _read_activity(pid))
+                hangs = asked.silence.record_missed_check(late, _read_activity(pid))
                 hanging += [name] * hangs
                 if hangs or asked.silence.idle >= _REPORT_AFTER_SECONDS:
                     self.silent.setdefault(name, asked.since)
@@ -83,7 +83,7 @@ class LivenessChecks:
                 self._put(name, asked)
         if not hanging:
             return []
-        return [name for name, asked in self._asked.items() if name in hanging or asked.silence.hangs_too()]
+        return [name for name, asked in self._asked.items() if name in hanging or asked.silence.is_nearly_hung()]
 
     def _put(self, name: str, asked: _CheckedDaemon) -> None:
         question = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)

@@ -66,7 +66,7 @@ class PacemakerdService(Daemon[None]):
             self._control.setblocking(False)
             asyncio.get_running_loop().add_reader(self._control, self.heard)
         await self.listen()
-        self.tasks.start(self.await_ring())
+        self.tasks.start(self.track_membership_daemon())
         self.tasks.start(self._notice.keep())
         if self._watchdog is not None:
             self.tasks.start(self._watchdog.follow())
@@ -192,7 +192,7 @@ class PacemakerdService(Daemon[None]):
 
     # -- the ring -----------------------------------------------------------------------------------------
 
-    async def await_ring(self) -> None:
+    async def track_membership_daemon(self) -> None:
         """Notify the supervisor each time the membership daemon becomes ready.
 
         The cluster's Unix group is first granted access to that daemon's IPC services.

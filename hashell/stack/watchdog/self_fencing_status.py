@@ -66,7 +66,7 @@ def own_device() -> Path | None:
     return path if path.is_absolute() and path.exists() and not sbd.PROGRAM.exists() else None
 
 
-def obstacle(settings: NodeSettings) -> str:
+def find_watchdog_problem(settings: NodeSettings) -> str:
     """Return why watchdog fencing is unsafe on this node, or ''."""
     found = read_protection(settings)
     if found.problem:

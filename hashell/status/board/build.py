@@ -123,7 +123,7 @@ async def read_board(cluster: Cluster) -> Board:
     return build_board(await cluster.cib(), DaemonState(fencing))
 
 
-async def read_with_ring(cluster: Cluster) -> Board:
+async def read_with_daemon_state(cluster: Cluster) -> Board:
     """Return the current cluster status, combining the CIB with membership and other live daemon state.
 
     Raises HashellError.

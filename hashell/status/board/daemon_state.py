@@ -56,7 +56,7 @@ async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
     cib = await cluster.cib()
     if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
         # A DC may have been elected since the first query.
-        beside = replace(beside, silent=await cluster.silent_controller(AGAIN_SECONDS))
+        beside = replace(beside, silent=await cluster.find_unresponsive_controller(AGAIN_SECONDS))
     if cluster.live and beside.silent is None:
         from hashell.client.dc_wait_conditions import read_waits
 
@@ -85,6 +85,6 @@ async def _query_concurrently(cluster: Cluster) -> DaemonState:
 
     source = cluster.source
     asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), read_excluded_nodes(source))
-    others = asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS))
+    others = asyncio.gather(*asked, cluster.find_unresponsive_controller(ANSWER_SECONDS))
     parts, membership, storage = await asyncio.gather(others, read_membership(source), cluster.storage_reports())
     return DaemonState(*parts, membership=membership, storage=storage)

@@ -75,7 +75,7 @@ def format_problem_count(problems: int, notices: int) -> str:
 
 def _tickets(board: Board) -> Iterator[Problem]:
     waiting: dict[str, list[str]] = {}
-    for view in board.highest(lambda each: bool(each.ticket) and not each.nodes and not each.rests):
+    for view in board.find_outermost(lambda each: bool(each.ticket) and not each.nodes and not each.rests):
         waiting.setdefault(view.ticket, []).append(view.id)
     for ticket, names in waiting.items():
         rests = ticket in board.resting_tickets
@@ -91,7 +91,7 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
     nodes = {node.name for node in board.nodes}
     # a connection resource is named after its node
     told = {lack.device for _, lack in board.unfenced if not lack.barred} | nodes
-    down = board.highest(lambda each: bool(each.rests) and not each.nodes)
+    down = board.find_outermost(lambda each: bool(each.rests) and not each.nodes)
     stopped = [view for view in down if view.rests == view.id and view.id not in told]
     if len(stopped) > _MAX_STOPPED_NOTICES:
         names = [view.id for view in stopped]
@@ -113,7 +113,7 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
 
 
 def _demoted_notices(board: Board) -> Iterator[Problem]:
-    down = board.highest(lambda each: bool(each.rests) and not each.nodes)
+    down = board.find_outermost(lambda each: bool(each.rests) and not each.nodes)
     for view in board.resources:
         if view.demoted and view.nodes:
             others = [each.id for each in down if each.rests == view.id]
@@ -132,7 +132,7 @@ def _maintenance(board: Board) -> Iterator[Problem]:
     for name in resting:
         what = f"{name} is in maintenance: its resources are not monitored"
         yield Problem(what, f"node ready {name}", "; {} ends maintenance", "node", name, name, state=MAINTENANCE)
-    for view in board.highest(lambda each: not each.managed and not each.blocked and not each.orphan):
+    for view in board.find_outermost(lambda each: not each.managed and not each.blocked and not each.orphan):
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
             what = f"{view.id} is in maintenance and not monitored"
             yield Problem(what, f"resource maintenance {view.id} off", "; {} ends maintenance", "resource", view.id)

@@ -92,7 +92,7 @@ def group_pending_starts(board: Board) -> dict[str, list[str]]:
     A resource is omitted if its parent is listed.
     """
     found: dict[str, list[str]] = {}
-    for view in board.highest(lambda each: bool(each.coming) or each.role == "Starting"):
+    for view in board.find_outermost(lambda each: bool(each.coming) or each.role == "Starting"):
         found.setdefault("being probed" if view.coming == "probe" else "starting", []).append(view.id)
     return found
 
@@ -129,10 +129,10 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
     ws, planned = _run_scheduler(question, now)
     for top in ws.resources:  # instances set their promotion scores only after starting
         begins = top.id in planned["start"] or any(leaf.xml_id() in busy for leaf in top.leaves())
-        if top.promotable and begins and not _is_kept_down(top):
+        if top.promotable and begins and not _is_fully_disabled(top):
             planned["promote"].add(top.id)
     needs = list(list_dependencies(ws))
-    held = {needing.id for needing, needed in needs if _is_kept_down(needed)}
+    held = {needing.id for needing, needed in needs if _is_fully_disabled(needed)}
     needs = [(needing, needed) for needing, needed in needs if needing.id not in held]
     comes = planned["start"] | planned["promote"]
     if any(needed.id in comes and needing.id not in comes for needing, needed in needs):
@@ -155,7 +155,7 @@ def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, di
     return ws, planned
 
 
-def _is_kept_down(rsc: Resource) -> bool:
+def _is_fully_disabled(rsc: Resource) -> bool:
     """Return whether `target-role` stops or demotes every primitive in a resource."""
     return all(map(is_disabled, rsc.leaves()))
 

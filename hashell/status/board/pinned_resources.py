@@ -24,7 +24,7 @@ def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[
     Deliberately stopped resources (`rests`) are skipped. Nothing is reported with symmetric-cluster=false, where
     positive scores decide placement.
     """
-    if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
+    if not ws.symmetric_cluster or not (rules := _read_location_constraints(ws)):
         return
     up = [node.name for node in ws.nodes if _can_run_resources(node) and not node.is_guest()]
     named = {rule.get("id", ""): each.get("id", "") for each in rules for rule in each.iter("rule")}
@@ -52,7 +52,7 @@ def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
                 yield from (part.id for part in top.walk())
 
 
-def _read_rules(ws: WorkingSet) -> list[etree._Element]:
+def _read_location_constraints(ws: WorkingSet) -> list[etree._Element]:
     """Return the location constraint elements, unpacking them into the working set if necessary."""
     rules = ws.cib.findall("configuration/constraints/rsc_location")
     if not ws.location_constraints:

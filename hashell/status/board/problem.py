@@ -37,7 +37,7 @@ class Problem:
         return "·" if self.notice else "!"
 
     @property
-    def word(self) -> str:
+    def style_name(self) -> str:
         """The name of the colour style in which to display this problem's severity."""
         return "bad" if self.grave else "mark" if self.notice else "warn"
 

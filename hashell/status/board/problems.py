@@ -211,7 +211,7 @@ def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
 def _find_inactive(board: Board) -> list[str]:
     """Return the outermost resources that should run but are inactive, unless reported elsewhere or about to start."""
     told = {name for name, _ in board.unusable} | _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
-    down = board.highest(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
+    down = board.find_outermost(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
 
 
@@ -267,13 +267,13 @@ def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
     members = [node for node in board.nodes if node.kind == "member"]
     if board.lists is None or not board.dc:
         return
-    for name in board.lists.coming(node.name for node in members):
+    for name in board.lists.find_incomplete_joins(node.name for node in members):
         what = (
             f"{name} has not joined, but corosync.conf counts its vote: the next node failure may cause loss of quorum"
         )
         advice = f"; `cluster join -c {board.dc}` on {name} completes the join, or {{}} removes it"
         yield Problem(what, f"cluster remove {name}", advice, "node", name, name, grave=False)
-    for name in board.lists.going(node.name for node in members if node.state == "offline"):
+    for name in board.lists.find_incomplete_removals(node.name for node in members if node.state == "offline"):
         what = f"{name} was removed from corosync.conf but is still in the CIB"
         yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, grave=False)
 

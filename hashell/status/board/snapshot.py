@@ -31,7 +31,7 @@ class AttributeView:
     expected: int | None = None
 
     @property
-    def poor(self) -> bool:
+    def is_degraded(self) -> bool:
         return self.expected is not None and (not self.value.isdigit() or int(self.value) < self.expected)
 
 

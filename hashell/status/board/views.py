@@ -286,7 +286,7 @@ class Board:
         except (ValueError, OverflowError):
             return 0.0
 
-    def served(self) -> tuple[int, int]:
+    def count_running(self) -> tuple[int, int]:
         """Count the cluster's resources, and return (number running and monitored, total number).
 
         A fully stopped clone counts as one.
@@ -299,7 +299,7 @@ class Board:
         """Return the number of resources that were last known to be running but are not monitored."""
         return sum(r.serves and r.unwatched for r in self._leaves())
 
-    def probed(self) -> int:
+    def count_probing(self) -> int:
         """Return the number of resources whose state is unknown until their probes finish."""
         return sum(r.coming == "probe" for r in self._leaves())
 
@@ -323,7 +323,7 @@ class Board:
         known = list(self.resources)
         return [r for r, after in zip(known, [*known[1:], None]) if after is None or after.depth <= r.depth]
 
-    def highest(self, is_wanted: Callable[[ResourceView], bool]) -> list[ResourceView]:
+    def find_outermost(self, is_wanted: Callable[[ResourceView], bool]) -> list[ResourceView]:
         """Return the resources that match a predicate, omitting those nested in another matching resource."""
         found: list[ResourceView] = []
         within: int | None = None

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.cluster import Cluster
-    from hashell.client.saved_cib import LastKnown
+    from hashell.client.saved_cib import SavedCib
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.board.views import Board
     from hashell.status.listing.display_options import Display
@@ -79,7 +79,7 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
     return facts
 
 
-def last_known_facts(known: LastKnown, display: Display, request: str) -> Facts:
+def last_known_facts(known: SavedCib, display: Display, request: str) -> Facts:
     """Return report input for the last known state of an unreachable cluster, marked as stale."""
     facts = facts_of(known.cib, display, known.when, request)
     facts.stale = known.words

@@ -85,7 +85,7 @@ def _operation(facts: Facts, entry: Entry) -> str:
 
 
 def write_tickets(facts: Facts, out: Outline) -> None:
-    start = out.begin_some("Tickets", blank=True)
+    start = out.begin_optional_list("Tickets", blank=True)
     for ticket in sorted(facts.ws.tickets.values(), key=lambda t: t.id):
         text = f"{ticket.id}\t{'granted' if ticket.granted else 'revoked'}"
         if ticket.standby:
@@ -93,7 +93,7 @@ def write_tickets(facts: Facts, out: Outline) -> None:
         if ticket.last_granted > -1:
             text += f' last-granted="{format_ctime(facts.ws, ticket.last_granted)}"'
         out.item(text)
-    out.end_some(start)
+    out.end_optional_list(start)
 
 
 def bans(facts: Facts) -> Iterator[tuple[str, Resource, Node, int, bool]]:
@@ -109,8 +109,8 @@ def bans(facts: Facts) -> Iterator[tuple[str, Resource, Node, int, bool]]:
 
 
 def write_bans(facts: Facts, out: Outline) -> None:
-    start = out.begin_some("Negative Location Constraints", blank=True)
+    start = out.begin_optional_list("Negative Location Constraints", blank=True)
     for id, rsc, node, _score, promoted in bans(facts):
         how = "running in Promoted role" if promoted else "running"
         out.item(f"{id}\tprevents {rsc.id} from {how} on {node_title(node, facts.display)}")
-    out.end_some(start)
+    out.end_optional_list(start)

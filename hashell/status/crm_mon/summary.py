@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Head:
+class SummaryFields:
     """The fields of the cluster summary, formatted for display."""
 
     name: str
@@ -32,9 +32,9 @@ class Head:
     origin: str
 
 
-def head_of(facts: Facts) -> Head:
+def build_summary_fields(facts: Facts) -> SummaryFields:
     ws, cib = facts.ws, facts.cib
-    return Head(
+    return SummaryFields(
         name=ws.options.get("cluster-name", ""),
         stack=ws.options.get("cluster-infrastructure") or "unknown",
         daemons=facts.daemons,
@@ -61,7 +61,7 @@ def _has_mixed_versions(facts: Facts) -> bool:
 
 def write_summary(facts: Facts, out: Outline) -> None:
     """Write the `Cluster Summary` section. With headers hidden, report only a missing DC."""
-    head = head_of(facts)
+    head = build_summary_fields(facts)
     if not facts.display.headers:
         if facts.ws.dc_node is None:
             out.begin("Cluster Summary")
@@ -101,7 +101,7 @@ def _write_field(out: Outline, name: str, *value: str, gap: str = " ") -> None:
     out.item(f"{name}:{gap}{''.join(value)}", spans=[("bold", f"{name}: "), *(("", piece) for piece in value)])
 
 
-def _write_dc(facts: Facts, head: Head, out: Outline) -> None:
+def _write_dc(facts: Facts, head: SummaryFields, out: Outline) -> None:
     ws = facts.ws
     if ws.dc_node is None:
         out.item("Current DC: NONE", spans=[("bold", "Current DC: "), ("warning", "NONE")])

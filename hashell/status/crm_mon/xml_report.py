@@ -13,7 +13,7 @@ from hashell.stack.pengine.unpack.health import health_class
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.crm_mon.fencing import add_fencing
 from hashell.status.crm_mon.sections import bans, histories
-from hashell.status.crm_mon.summary import head_of
+from hashell.status.crm_mon.summary import build_summary_fields
 from hashell.status.crm_mon.xml_resources import add_primitive, add_resources, bool_text
 from hashell.status.listing.attributes import expected_value, shown_attributes
 from hashell.status.listing.failures import format_ctime, iso_time, nodes_with_state, shown_failures
@@ -74,7 +74,7 @@ def _add_summary(facts: Facts, root: etree._Element) -> None:
 
 
 def _add_head(facts: Facts, summary: etree._Element) -> None:
-    ws, head = facts.ws, head_of(facts)
+    ws, head = facts.ws, build_summary_fields(facts)
     stack = etree.SubElement(summary, "stack", type=head.stack)
     if head.daemons:
         stack.set("pacemakerd-state", head.daemons)

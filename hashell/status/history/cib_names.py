@@ -37,7 +37,7 @@ class Names:
         }
         return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
 
-    def beside(self, former: Names) -> Names:
+    def merge_earlier(self, former: Names) -> Names:
         """Return a copy of this name table, extended with the nodes and fence devices of an earlier CIB.
 
         The resource placement is taken from the earlier CIB.

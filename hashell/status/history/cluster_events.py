@@ -25,7 +25,7 @@ _DONE = {
 
 def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
     """Return the significant events in order of time, each once, however many nodes have logged it."""
-    lost = [(node, loss.last_sign(node)) for loss in find_losses(lines, names) for node in loss.nodes]
+    lost = [(node, loss.find_last_seen_time(node)) for loss in find_losses(lines, names) for node in loss.nodes]
     found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
     met: dict[str, float] = {}
     for line in lines:

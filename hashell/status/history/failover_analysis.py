@@ -84,7 +84,7 @@ class Loss:
     homes: Mapping[str, str] = field(default_factory=dict)  # the lost node that each resource ran on, if known
     cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
 
-    def last_sign(self, node: str) -> float:
+    def find_last_seen_time(self, node: str) -> float:
         """Return when a lost node was last seen, in epoch seconds."""
         signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
         return self.when + next((step.after for step in signs if node in step.about.split(NAME_SEPARATOR)), 0.0)
@@ -121,7 +121,7 @@ class Loss:
                 total, since, where = total + step.after - since, step.after, step.who
         return total
 
-    def quorum_gone(self) -> Step | None:
+    def find_quorum_loss(self) -> Step | None:
         """Return the failover timeline step at which the cluster lost quorum.
 
         Return None if quorum was never lost, or if a resource was started or promoted afterwards.
@@ -129,7 +129,7 @@ class Loss:
         last = next((step for step in reversed(self.steps) if step.event in (*_UP, Stage.NO_QUORUM)), None)
         return last if last is not None and last.event is Stage.NO_QUORUM else None
 
-    def proofs(self) -> list[str]:
+    def list_confirmation_methods(self) -> list[str]:
         """Return how the cluster confirmed that the lost nodes were inactive: by "lease" expiry or "fencing".
 
         A method is listed only if it covered all the lost nodes.
@@ -217,7 +217,7 @@ def find_losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
         return any(_is_isolated_side(ring, other, lines, names) for other in seen) or _was_isolated(ring, lines)
 
     rings = [ring for ring in seen if _is_total_split(ring, seen, names) or not is_own_view(ring)]
-    rings = [ring for ring in rings if _concerns_servers(ring, lines, names)]
+    rings = [ring for ring in rings if _is_logged_by_full_node(ring, lines, names)]
     until = math.inf
     while rings:
         outage = [rings.pop()]
@@ -347,7 +347,7 @@ def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Na
     return next(fenced, "") in ring.formed
 
 
-def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
+def _is_logged_by_full_node(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
     """Return whether a node loss was logged by a node that can run resources, not only by vote-only members.
 
     A vote-only member's log is sufficient if the logs of all other survivors are missing.

@@ -47,7 +47,7 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
         "lost": list(loss.nodes),
         "time": _moment(loss),
         "seconds": round(max(loss.downtime(step.about) for step in up), 3) if up else None,
-        "confirmed": loss.proofs(),
+        "confirmed": loss.list_confirmation_methods(),
         "unheard": list(loss.unheard),
         "steps": [
             {"seconds": round(step.after, 3), "who": step.who, "event": step.event.value, "about": step.about}
@@ -70,7 +70,7 @@ def _moment(loss: Loss) -> str:
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
     """Return a one-line failover summary: the downtime, the lost nodes, and how their loss was confirmed."""
-    proofs = " and ".join(loss.proofs())
+    proofs = " and ".join(loss.list_confirmation_methods())
     lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     sure = f" (confirmed by {proofs})" if proofs else ""
     names = list(dict.fromkeys(step.about for step in up))
@@ -86,7 +86,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
-    if gone := loss.quorum_gone():
+    if gone := loss.find_quorum_loss():
         lines.insert(1, f"quorum was lost after {gone.after:.2f} s, and nothing has started since: see `status`")
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
@@ -94,7 +94,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     texts = [_text(step) for step in loss.steps]
     room = max(len(text) for text in texts)
     for index, (step, text) in enumerate(zip(loss.steps, texts)):
-        bar = _bar(_since(loss.steps[:index], step), step.after, end) if 0 < step.after <= end else ""
+        bar = _bar(_find_step_start(loss.steps[:index], step), step.after, end) if 0 < step.after <= end else ""
         lines.append(f"{step.after:7.3f} s  {step.who:<{width}}  {text:<{room}}  {bar}".rstrip())
     return lines
 
@@ -109,7 +109,7 @@ def _join_names(names: Sequence[str]) -> str:
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
-def _since(before: tuple[Step, ...], step: Step) -> float:
+def _find_step_start(before: tuple[Step, ...], step: Step) -> float:
     """Return when a failover step began, in seconds from the start of the outage.
 
     This is the time of the previous step on the same node or in the whole cluster, or 0 if there is none.

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.cluster_source import LiveSource
-from hashell.client.saved_cib import LastKnown
+from hashell.client.saved_cib import SavedCib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import format_local_time
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from hashell.client.cluster_source import Source
 
 
-def last_known(source: Source, error: HashellError) -> LastKnown | None:
+def last_known(source: Source, error: HashellError) -> SavedCib | None:
     """Return the newest saved state of a live cluster that timed out, or None if there is none.
 
     Also return None for other errors, such as a stopped cluster or denied access.
@@ -35,5 +35,5 @@ def last_known(source: Source, error: HashellError) -> LastKnown | None:
             continue
         when = integer(cib.get("execution-date")) or int(saved.when)
         what = f"showing the state before this node's last transition, at {format_local_time(when)}: {saved.path}"
-        return LastKnown(cib, when, f"{error.diagnostics[0].text()}; {what}")
+        return SavedCib(cib, when, f"{error.diagnostics[0].text()}; {what}")
     return None

@@ -47,7 +47,7 @@ class AgentTimes:
     failed: int = 0
 
     @property
-    def share(self) -> float:
+    def timeout_fraction(self) -> float:
         """The longest recorded duration of this agent operation, as a fraction of its timeout."""
         return self.slowest.took / self.slowest.timeout if self.slowest and self.slowest.timeout else 0.0
 
@@ -89,9 +89,9 @@ class OperationLog:
             times.took.append(run.took)
             times.failed += run.rc not in (0, 8) and not (run.task == "monitor" and run.rc == 7 and not run.interval)
             share = run.took / run.timeout if run.timeout else 0
-            if times.slowest is None or share >= times.share:
+            if times.slowest is None or share >= times.timeout_fraction:
                 times.slowest, times.timeout = run, run.timeout
-        return sorted(table.values(), key=lambda times: -times.share)
+        return sorted(table.values(), key=lambda times: -times.timeout_fraction)
 
 
 def runs_of(cib: etree._Element, timeouts: Timeouts, only: frozenset[tuple[str, str]] | None = None) -> Iterator[Run]:

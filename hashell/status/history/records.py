@@ -62,7 +62,7 @@ class Records:
         """Return a copy of these history records that has the scheduler inputs but no log files."""
         return replace(self, places=[(node, folders, []) for node, folders, _ in self.places], _read={})
 
-    def more(self) -> str:
+    def suggest_wider_search(self) -> str:
         """Return a hint on widening a cluster history search that found nothing."""
         if self.start or self.end != float("inf"):
             return "`history limit` widens the period"
@@ -111,7 +111,7 @@ class Records:
             if back > len(inputs):
                 raise failed(
                     f"there are only {len(inputs)} transitions in {self.source}",
-                    self.more(),
+                    self.suggest_wider_search(),
                     reason="no-such-transition",
                 )
             return inputs[-back]
@@ -191,7 +191,7 @@ class Records:
         lines = self.lines(nodes, agents=agents)
         return [line for line in lines if self.detail or line.is_notable or line.is_agent_output]
 
-    def shown(self, lines: list[LogLine]) -> list[LogLine]:
+    def filter_verbose(self, lines: list[LogLine]) -> list[LogLine]:
         """Return the log lines to display, omitting verbose ones unless the user has asked for full detail."""
         return [line for line in lines if self.detail or not is_verbose(line.text)]
 

@@ -47,7 +47,7 @@ class Replay:
         """Return the log lines containing any of `words` that are closest to `when` (epoch seconds), or the newest if
         it is 0.
         """
-        lines = self.records.shown(self.records.lines(agents=True))
+        lines = self.records.filter_verbose(self.records.lines(agents=True))
         found = [line for line in lines if any(word in line.text for word in words)]
         if when:
             found = nearest_lines([line for line in found if abs(line.when - when) <= AROUND], when, LOG_LINES)

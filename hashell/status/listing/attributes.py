@@ -49,7 +49,7 @@ def _expected(rsc: Resource, name: str) -> int | None:
 
 def write_attributes(ws: WorkingSet, out: Outline, display: Display) -> None:
     """Write the attributes of every online node."""
-    start = out.begin_some("Node Attributes", blank=True)
+    start = out.begin_optional_list("Node Attributes", blank=True)
     for node in ws.nodes:
         shown = shown_attributes(node)
         if not node.online or not shown:
@@ -59,7 +59,7 @@ def write_attributes(ws: WorkingSet, out: Outline, display: Display) -> None:
         for name, value in shown.items():
             _write_one(out, name, value, expected_value(ws, node, name))
         out.end()
-    out.end_some(start)
+    out.end_optional_list(start)
 
 
 def _write_one(out: Outline, name: str, value: str, expected: int | None) -> None:

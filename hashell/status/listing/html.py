@@ -57,11 +57,11 @@ class HtmlOutline(Outline):
     def end(self) -> None:
         self._lists.pop()
 
-    def begin_some(self, heading: str, blank: bool = False, html: str | None = None) -> int:
+    def begin_optional_list(self, heading: str, blank: bool = False, html: str | None = None) -> int:
         self.begin(heading, html)
         return 0
 
-    def end_some(self, start: int) -> bool:
+    def end_optional_list(self, start: int) -> bool:
         items = self._lists.pop()
         if len(items):
             return True

@@ -32,7 +32,7 @@ class Outline:
             self.item(heading)
         self._depth += 1
 
-    def begin_some(self, heading: str, blank: bool = False, html: str | None = None) -> int:
+    def begin_optional_list(self, heading: str, blank: bool = False, html: str | None = None) -> int:
         """Start a nested list that is omitted from the output if it stays empty.
 
         Return its position, which must be passed to the method that closes it.
@@ -44,7 +44,7 @@ class Outline:
         self._bodies.append(len(self.lines))
         return start
 
-    def end_some(self, start: int) -> bool:
+    def end_optional_list(self, start: int) -> bool:
         """Close an optional nested list, removing it from the output if it is empty. Return whether it was kept."""
         self.end()
         if len(self.lines) > self._bodies.pop():

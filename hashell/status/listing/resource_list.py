@@ -82,14 +82,14 @@ def _description(rsc: Resource, display: Display) -> str:
 
 def _write_group(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) -> None:
     words = _attributes(rsc, _hidden_members(rsc, display)) + _description(rsc, display)
-    start = out.begin_some(f"Resource Group: {rsc.id}{words}")
+    start = out.begin_optional_list(f"Resource Group: {rsc.id}{words}")
     if display.brief:
         write_briefly(rsc.children, out, display, totals=True)
     else:
         for child in rsc.children:
             if display.inactive or is_active(child, False):
                 write_resource(ws, child, out, display)
-    out.end_some(start)
+    out.end_optional_list(start)
 
 
 def _hidden_members(rsc: Resource, display: Display) -> list[str]:

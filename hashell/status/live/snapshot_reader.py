@@ -66,7 +66,7 @@ class Reader:
             old = self._shot.board.warnings if self._shot is not None and self._configured == version else None
             shot = snapshot_of(cib, fencing, when=moment, ring=ring, lease=lease)
             shot = replace(shot, board=with_warnings(shot.board, cib, old))
-            self._tops = _tops(cib)
+            self._tops = _map_top_level_resources(cib)
             for device in find_fence_devices(CibQuery(cib)):  # their status depends on constraints
                 self._tops.pop(device.id, None)
         else:
@@ -132,7 +132,7 @@ def _fingerprint(cib: etree._Element) -> tuple[bytes, Histories]:
 _COUNTERS = frozenset({"num_updates", "cib-last-written", "update-origin", "update-client", "update-user"})
 
 
-def _tops(cib: etree._Element) -> dict[str, etree._Element]:
+def _map_top_level_resources(cib: etree._Element) -> dict[str, etree._Element]:
     """Map each primitive's id to its top-level resource element."""
     found: dict[str, etree._Element] = {}
     for top in cib.iterfind("configuration/resources/*"):

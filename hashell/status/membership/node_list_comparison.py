@@ -21,12 +21,12 @@ class NodeLists:
     ring: tuple[str, ...]  # loaded by the membership daemon
     voters: tuple[str, ...] = ()  # the voters in the file, which are not in the CIB
 
-    def coming(self, known: Iterable[str]) -> list[str]:
+    def find_incomplete_joins(self, known: Iterable[str]) -> list[str]:
         """Return the nodes in corosync.conf that have not completed their join. `known` lists the nodes in the CIB."""
         ring, there = _casefold_all(self.ring), _casefold_all((*known, *self.voters))
         return [name for name in self.file if name.casefold() not in ring & there]
 
-    def going(self, away: Iterable[str]) -> list[str]:
+    def find_incomplete_removals(self, away: Iterable[str]) -> list[str]:
         """Return the nodes whose removal from the cluster is incomplete.
 
         They are gone from corosync.conf, but the membership daemon still knows them or the CIB lists them as offline

@@ -44,7 +44,7 @@ class Proposal:
 
 
 @dataclass(frozen=True, slots=True)
-class _Demand:
+class _TimeoutBound:
     """The minimum Totem token timeout, in seconds, that one kind of measured delay requires.
 
     `usual` covers recurring delays, and `worst` also single events.
@@ -69,9 +69,9 @@ def propose(view: RingView) -> Proposal:
     demands = [*_demands(view, nodes)]
     if retransmits != _RETRANSMITS:
         need = least * retransmits / _RETRANSMITS
-        demands.append(_Demand(need, need, f"{100 * loss:.1f} % of the packets of a link are lost"))
+        demands.append(_TimeoutBound(need, need, f"{100 * loss:.1f} % of the packets of a link are lost"))
     kind = "with low scheduling delay" if view.late else "under load"
-    demands.append(_Demand(least, least, f"{least:.1f} s is the minimum for a node {kind}"))
+    demands.append(_TimeoutBound(least, least, f"{least:.1f} s is the minimum for a node {kind}"))
     flatten = bool(view.late and view.coefficient and nodes > 2)
     growth = max(0, nodes - 2) * view.coefficient
     raised, kept = max(demand.usual for demand in demands), max(demand.worst for demand in demands)
@@ -88,17 +88,17 @@ def propose(view: RingView) -> Proposal:
     return Proposal(round(token * 1000), retransmits, round((token + extra) * 1000), current, reasons, flatten)
 
 
-def _demands(view: RingView, nodes: int) -> Iterator[_Demand]:
+def _demands(view: RingView, nodes: int) -> Iterator[_TimeoutBound]:
     if view.late:
         usual, worst = (_LATE_MARGIN * late + 2 * view.rotation for late in (view.late_usual, view.late))
         often = f"this node's scheduling delay was usually at most {view.late_usual * 1000:.1f} ms"
-        yield _Demand(usual, worst, f"{often}, and {view.late * 1000:.1f} ms at worst")
+        yield _TimeoutBound(usual, worst, f"{often}, and {view.late * 1000:.1f} ms at worst")
     if view.stalls and view.stalls.longest:
         need = view.stalls.longest * _STALL_MARGIN
         text = f"this node once stalled for {view.stalls.longest:.1f} s ({view.stalls.cause})"
         if need > MAX_TOKEN_SECONDS:
             text += f"; no timeout below {MAX_TOKEN_SECONDS:.0f} s covers that: fix the cause"
-        yield _Demand(0.0, min(need, MAX_TOKEN_SECONDS), text)
+        yield _TimeoutBound(0.0, min(need, MAX_TOKEN_SECONDS), text)
     measured = [link for link in view.links if link.latency]
     if measured:
         average = _AVERAGE_ROUNDS * nodes / 2 * max(link.latency or 0.0 for link in measured)
@@ -106,7 +106,7 @@ def _demands(view: RingView, nodes: int) -> Iterator[_Demand]:
         slowest = max(link.latency_max or link.latency or 0.0 for link in measured)
         usual, worst = (max(average, _SLOW_ROUNDS * nodes / 2 * trip) for trip in (slow, slowest))
         text = f"the round trip time was usually at most {slow * 1000:.1f} ms"
-        yield _Demand(usual, worst, f"{text}, and {slowest * 1000:.1f} ms at worst")
+        yield _TimeoutBound(usual, worst, f"{text}, and {slowest * 1000:.1f} ms at worst")
 
 
 def _retransmits(loss: float) -> int:

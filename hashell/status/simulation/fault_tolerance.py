@@ -101,7 +101,7 @@ class Outcome:
         }
 
 
-class Survival:
+class FaultSimulator:
     """Simulates node losses and resource failures on a copy of a CIB, to analyse its fault tolerance.
 
     `now` is the effective date, and `ring` supplies the current quorum votes.
@@ -146,7 +146,7 @@ class Survival:
         """The cluster status before any simulated fault, or None if the CIB records no failed operations."""
         return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
 
-    def doubts(self) -> list[str]:
+    def list_device_warnings(self) -> list[str]:
         """Return warnings about failed fence devices, which the simulation assumes to work."""
         return [] if self._board is None else [doubt.what for doubt in report_failed_devices(self._board)]
 

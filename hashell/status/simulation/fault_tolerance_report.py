@@ -9,7 +9,7 @@ from hashell.status.json_xml_converter import json_to_xml
 from hashell.status.simulation.fault_tolerance import PROMOTED
 
 if TYPE_CHECKING:
-    from hashell.status.simulation.fault_tolerance import Outcome, Survival
+    from hashell.status.simulation.fault_tolerance import FaultSimulator, Outcome
 
 _TAGS = {
     "places": "resource",
@@ -26,7 +26,7 @@ _TAGS = {
 _SHOWN = 6  # maximum number of names per cell
 
 
-def render_survival(survival: Survival, ranked: list[Outcome], form: str) -> str:
+def render_fault_tolerance(survival: FaultSimulator, ranked: list[Outcome], form: str) -> str:
     """Render the results of the fault tolerance analysis as text, JSON or XML."""
     if form == "json":
         return json.dumps(table_data(survival, ranked), indent=2, ensure_ascii=False)
@@ -35,7 +35,7 @@ def render_survival(survival: Survival, ranked: list[Outcome], form: str) -> str
     return "\n".join(table_lines(survival, ranked))
 
 
-def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> list[str]:
+def table_lines(survival: FaultSimulator, ranked: list[Outcome], width: int = 0) -> list[str]:
     """Format the results of fault simulations as a table, then summarize the harmless cases and the worst one.
 
     If the table is wider than a nonzero `width`, the cases are listed vertically instead.
@@ -46,7 +46,7 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
     lines = [_summary(ranked, "nothing else" if already else "nothing")]
     if already:
         lines.append(f"Not running even without a loss: {_names(already)}")
-    lines += [f"But {doubt}." for doubt in survival.doubts()]
+    lines += [f"But {doubt}." for doubt in survival.list_device_warnings()]
     if harmful:
         rows = [("", "case", "down", "moved", "restarted", "fewer instances"), *(_row(outcome) for outcome in harmful)]
         table = _format_columns(rows)
@@ -122,10 +122,14 @@ def _describe_outcome(outcome: Outcome) -> str:
     return f"{outcome.loss.text()}: {'; '.join(parts)}{why}."
 
 
-def table_data(survival: Survival, ranked: list[Outcome]) -> dict[str, Any]:
+def table_data(survival: FaultSimulator, ranked: list[Outcome]) -> dict[str, Any]:
     """Return the fault tolerance analysis as a dictionary for JSON and XML output.
 
     It holds the normal resource placement, each simulated fault's result, and fence device warnings.
     """
     usual = {unit: list(nodes) for unit, nodes in survival.places.items()}
-    return {"places": usual, "cases": [outcome.as_json() for outcome in ranked], "doubts": survival.doubts()}
+    return {
+        "places": usual,
+        "cases": [outcome.as_json() for outcome in ranked],
+        "doubts": survival.list_device_warnings(),
+    }

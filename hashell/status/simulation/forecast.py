@@ -20,7 +20,7 @@ from hashell.stack.pengine.transition_summary import ResourceChange
 from hashell.status.live.stream_frames import decode_ring
 from hashell.status.membership.view import RingView
 from hashell.status.simulation.cleared_failures import schedule_after_cleanup
-from hashell.status.simulation.fault_tolerance import Survival, rank
+from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
 from hashell.status.simulation.fault_tolerance_report import table_lines
 from hashell.status.simulation.plans import BLOCKED, Plan, Step, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.resulting_cib import cib_after_transition
@@ -114,7 +114,7 @@ class Forecast:
         return tuple(dict.fromkeys(step.about for step in self._caused if self._fails(step)))
 
     @property
-    def anyway(self) -> tuple[str, ...]:
+    def unrelated_actions(self) -> tuple[str, ...]:
         """The predicted actions that the cluster would take even without the configuration change."""
         return tuple(step.text for step in self._unrelated if step.counted != BLOCKED)
 
@@ -129,7 +129,7 @@ class Forecast:
             return f"no plan: {self.problem}"
         first = _in_a_line(self.steps)
         first += f"   cannot start: {', '.join(self.failed_starts)}" if self.failed_starts else ""
-        first += f"   happens anyway: {_in_a_line(self.anyway)}" if self.anyway else ""
+        first += f"   happens anyway: {_in_a_line(self.unrelated_actions)}" if self.unrelated_actions else ""
         nodes = f"   (as if {' and '.join(self.imagined)} were up)" if self.imagined else ""
         return f"{self.summary}{nodes}   {first}".rstrip()
 
@@ -170,7 +170,7 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
     """
     if cib.find("status/node_state") is None:
         cib, _ = as_if_up(cib)
-    survival = Survival(cib_after_transition(cib), 1, host_now(), ring)
+    survival = FaultSimulator(cib_after_transition(cib), 1, host_now(), ring)
     survival.losses = [loss for loss in survival.losses if loss.nodes]
     return table_lines(survival, rank(list(survival.outcomes())), _WIDTH)
 

@@ -57,7 +57,7 @@ class Plan(NamedTuple):
         return {action.node: action.reason for action in self.nodes if action.fences}
 
     @property
-    def condemned(self) -> dict[str, str]:
+    def nodes_needing_fencing(self) -> dict[str, str]:
         """A mapping from each node that needs fencing to the reason, including nodes that no device can fence."""
         return {action.node: action.reason for action in self.nodes if action.fences or action.task == CANNOT_FENCE}
 

@@ -20,11 +20,11 @@ def sort_by_start_order(working_set: WorkingSet, changes: Sequence[ResourceChang
     places: dict[int, int] = {}
     for change in changes:
         if change.id in starts:
-            _place(starts[change.id], places)
+            _number_topologically(starts[change.id], places)
     return tuple(sorted(changes, key=lambda change: places[starts[change.id].id] if change.id in starts else -1))
 
 
-def _place(last: Action, places: dict[int, int]) -> None:
+def _number_topologically(last: Action, places: dict[int, int]) -> None:
     """Assign topological sort positions to a scheduled action and its prerequisites.
 
     The positions are stored by action id in `places`.

@@ -13,7 +13,7 @@ from hashell.model.values.scalars import integer_of
 from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
-from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, Survival, current_or_planned_node
+from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Loss, Outcome, current_or_planned_node
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
 
@@ -57,7 +57,7 @@ def _simulate(
     now = host_now()
     present = deepcopy(cib)
     present.attrib.pop("execution-date", "")
-    survival = Survival(present, 0, now, ring)
+    survival = FaultSimulator(present, 0, now, ring)
     if loss.resource and loss not in survival.losses:
         raise HashellError(Refused(what=f"the {loss.text()}", reason="it does not run there, or is not managed"))
     lost = survival.with_loss(loss)
@@ -79,7 +79,7 @@ def _simulate(
     return WhatIfResult(loss.text(), tuple(said), snapshot_of(simulation.cib, title=f"after the {loss.text()}"))
 
 
-def _describe_down(survival: Survival, outcome: Outcome) -> Iterator[str]:
+def _describe_down(survival: FaultSimulator, outcome: Outcome) -> Iterator[str]:
     """Describe the resources that a simulated fault leaves down although no stop is scheduled for them.
 
     These ran on a lost node or were about to start. Clones left without a promoted instance are included.
@@ -100,7 +100,7 @@ def _describe_down(survival: Survival, outcome: Outcome) -> Iterator[str]:
             yield f"{name} is left without a promoted instance"
 
 
-def _takeovers(survival: Survival, outcome: Outcome, lease: LeaseView) -> Iterator[str]:
+def _takeovers(survival: FaultSimulator, outcome: Outcome, lease: LeaseView) -> Iterator[str]:
     """Describe whether each recoverable resource on the lost nodes fails over immediately or waits for fencing."""
     found = takeovers(survival.cib)
     for top in survival.usual.resources:

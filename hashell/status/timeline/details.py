@@ -15,7 +15,7 @@ from hashell.status.history.records import PeInput, Records, read_input
 from hashell.status.history.transition_log import TransitionLog, is_step
 from hashell.status.simulation.plans import plan_of
 from hashell.status.timeline.comparison import diff_configurations
-from hashell.status.timeline.loader import Past
+from hashell.status.timeline.loader import TimelineLoader
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, mention_pattern
 from hashell.status.why.fencing import describe_fencing, headline
 
@@ -27,7 +27,7 @@ _REACTION_SECONDS = 5.0
 Section = tuple[str, list[str]]
 
 
-def explain_entry(past: Past, moment: TimelineEntry, fencing: FencingEvent | None = None) -> list[str]:
+def explain_entry(past: TimelineLoader, moment: TimelineEntry, fencing: FencingEvent | None = None) -> list[str]:
     """Return the details of a history timeline entry as lines of text, grouped under headings.
 
     `fencing` is the matching fencing event, if any.
@@ -39,7 +39,7 @@ def explain_entry(past: Past, moment: TimelineEntry, fencing: FencingEvent | Non
     return lines
 
 
-def _sections(past: Past, moment: TimelineEntry, fencing: FencingEvent | None) -> Iterator[Section]:
+def _sections(past: TimelineLoader, moment: TimelineEntry, fencing: FencingEvent | None) -> Iterator[Section]:
     inputs, records = past.records.inputs(), past.records
     followed = next((one for one in inputs if moment.when - 0.5 <= one.when <= moment.when + _REACTION_SECONDS), None)
     if moment.kind is Kind.DECISION:
@@ -84,19 +84,19 @@ def _configuration_diff(inputs: list[PeInput], followed: PeInput | None) -> list
         return str(error).splitlines()
 
 
-def _loss(past: Past, moment: TimelineEntry) -> list[str]:
+def _loss(past: TimelineLoader, moment: TimelineEntry) -> list[str]:
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= 600]
     found = (loss for loss in find_losses(near, past.names()) if moment.subject in loss.nodes)
     return next((render_timeline(loss, "text").splitlines() for loss in found), [])
 
 
-def _nearby_log_lines(past: Past, moment: TimelineEntry) -> list[str]:
+def _nearby_log_lines(past: TimelineLoader, moment: TimelineEntry) -> list[str]:
     """Return the lines logged around the time of a cluster history event.
 
     Lines that mention the event's resources and nodes are preferred.
     """
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= _AROUND]
-    lines = past.records.shown(near)
+    lines = past.records.filter_verbose(near)
     names = past.names()
     known = {*names.nodes.values(), *(name for members in names.members.values() for name in members)}
     mentioned = {name for name in known if name and mention_pattern([name]).search(moment.text)}

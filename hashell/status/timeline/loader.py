@@ -46,7 +46,7 @@ class TimelineBatch:
 
 
 @dataclass
-class Past:
+class TimelineLoader:
     """Loads a cluster's history since `start` (epoch seconds). `own` lists the changes made on this host."""
 
     pieces: Sequence[Records]
@@ -109,7 +109,7 @@ def _ignore_progress(_nodes: list[str]) -> Iterator[Progress]:
     yield lambda node, count, whole: None
 
 
-def open_past(kind: str, what: Sequence[str], start: float) -> Past:
+def open_timeline(kind: str, what: Sequence[str], start: float) -> TimelineLoader:
     """Return a loader for a cluster's history since `start`. Raises HashellError if there is no history.
 
     `what` gives the location, in a form that depends on `kind`: a path for "folder" and "file", JSON node settings for
@@ -118,16 +118,16 @@ def open_past(kind: str, what: Sequence[str], start: float) -> Past:
     match kind:
         case "folder":
             records = stored_records(Path(what[0]))
-            return Past([records], 0.0, source=records.source)
+            return TimelineLoader([records], 0.0, source=records.source)
         case "hosts":
             return _of_hosts([Host(name, NodeSettings()) for name in what], start)
     source: Source = FileSource(Path(what[0])) if kind == "file" else LiveSource(NodeSettings.from_json(what[0]))
     own = Record(source).changes()  # the only history that a CIB file has
     if isinstance(source, FileSource) or source.settings.embedded:
-        return Past([replay_of(source).records], start, own)
+        return TimelineLoader([replay_of(source).records], start, own)
     return _of_hosts(hosts_with_records(source, os.environ), start, own)
 
 
-def _of_hosts(hosts: Sequence[Host], start: float, own: Sequence[Change] = ()) -> Past:
+def _of_hosts(hosts: Sequence[Host], start: float, own: Sequence[Change] = ()) -> TimelineLoader:
     """Return a history loader that queries each host separately, so that a hung host delays no other."""
-    return Past([LiveRecords("live", [], start=start, hosts=[host]) for host in hosts], start, own)
+    return TimelineLoader([LiveRecords("live", [], start=start, hosts=[host]) for host in hosts], start, own)

@@ -19,7 +19,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.status.timeline.comparison import State, compare_states, state_at
 from hashell.status.timeline.details import explain_entry
-from hashell.status.timeline.loader import Past, open_past
+from hashell.status.timeline.loader import TimelineLoader, open_timeline
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry
 
 # Low priority, so as not to take CPU time from the cluster daemons.
@@ -29,7 +29,7 @@ _NICE = 10
 class Service:
     """Writes timeline batches and query results to `out` as JSON lines."""
 
-    def __init__(self, past: Past, out: TextIO) -> None:
+    def __init__(self, past: TimelineLoader, out: TextIO) -> None:
         self._past, self._out = past, out
         self._lock = threading.Lock()
 
@@ -88,7 +88,7 @@ def main() -> None:
     os.nice(_NICE)
     wanted = json.loads(sys.stdin.readline())
     try:
-        service = Service(open_past(wanted["kind"], wanted["what"], wanted["start"]), sys.stdout)
+        service = Service(open_timeline(wanted["kind"], wanted["what"], wanted["start"]), sys.stdout)
     except HashellError as error:
         print(json.dumps({"part": "logs", "gaps": [str(error)], "whole": True}), flush=True)
         return

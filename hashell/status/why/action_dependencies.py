@@ -13,7 +13,7 @@ from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 _STATES = {
     "start": "started",
@@ -32,7 +32,7 @@ def required(rsc: Resource, *tasks: str) -> list[Action]:
     return [a for task in tasks for a in rsc.actions_by_task.get(task, ()) if not a.optional]
 
 
-def blocked_start_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
+def blocked_start_causes(case: SchedulerDecisions, rsc: Resource, depth: int = 0) -> list[Cause]:
     """Return the reasons why a needed start or promotion is not runnable; empty if it is.
 
     Without quorum, the scheduler makes a start optional, so optional starts of stopped resources are included.
@@ -45,7 +45,7 @@ def blocked_start_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Caus
     return shortest_first(found)
 
 
-def quorum_cause(case: Case, policy: str) -> Cause:
+def quorum_cause(case: SchedulerDecisions, policy: str) -> Cause:
     """Explain that resources cannot run because the cluster has no quorum, and suggest a command.
 
     It never suggests starting an unclean node, which may still be running.
@@ -62,7 +62,7 @@ def quorum_cause(case: Case, policy: str) -> Cause:
     )
 
 
-def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]:
+def unrunnable_causes(case: SchedulerDecisions, action: Action, depth: int = 0) -> list[Cause]:
     """Return the reasons why an action is not runnable."""
     found: list[Cause] = []
     rsc = action.rsc
@@ -85,11 +85,11 @@ def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]
     return found
 
 
-def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: int) -> list[Cause]:
+def _blocker(case: SchedulerDecisions, action: Action, cause: Action, colocation: str, depth: int) -> list[Cause]:
     """Explain why a scheduled action is blocked by another action that cannot run."""
     first, then = cause.rsc, action.rsc
     if first is None:
-        return _gate(case, action, cause, depth)
+        return _explain_unmet_prerequisite(case, action, cause, depth)
     if then is not None and (first.is_ancestor_of(then) or then.is_ancestor_of(first)):
         found: list[Cause] = []
         for loss in case.losses(cause):
@@ -121,7 +121,7 @@ def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: 
     ]
 
 
-def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
+def _explain_unmet_prerequisite(case: SchedulerDecisions, action: Action, gate: Action, depth: int) -> list[Cause]:
     """Explain why a scheduled action is blocked: too few clone instances can start, or a node needs fencing."""
     if gate.key.startswith("clone-one-or-more:"):
         id = gate.key.partition(":")[2]
@@ -138,7 +138,7 @@ def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
     return []
 
 
-def pending_inputs(case: Case, rsc: Resource) -> list[Cause]:
+def pending_inputs(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     """Explain which fencing or other resources' actions must finish before the resource's next action."""
     found: list[Cause] = []
     for action in required(rsc, "stop", "demote", "migrate_to", "start", "promote"):
@@ -165,7 +165,7 @@ def _same_tree(one: Resource, two: Resource) -> bool:
     return one is two or one.is_ancestor_of(two) or two.is_ancestor_of(one)
 
 
-def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
+def restart_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     """Return the reasons why a resource is restarted or demoted without moving."""
     found = _own_restart_causes(case, rsc)
     for action in required(rsc, "stop", "demote", "start", "promote"):
@@ -206,7 +206,7 @@ def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
     return shortest_first(found)
 
 
-def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
+def _own_restart_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     """Return the reasons for a restart that come from the resource itself rather than its dependencies.
 
     These are changed parameters, being active on several nodes, or the failure of a resource that it contains.

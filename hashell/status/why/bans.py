@@ -27,14 +27,14 @@ from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 MAX_CAUSE_DEPTH = 6  # maximum length of the colocation chains that are followed
 
-_Writer = Callable[["Case", "Resource", Entry, "Node", int], list[Cause]]
+_Writer = Callable[["SchedulerDecisions", "Resource", Entry, "Node", int], list[Cause]]
 
 
-def ban_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
+def ban_causes(case: SchedulerDecisions, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
     """Return the reasons why the resource is banned from the node, most direct first; empty if it is allowed."""
     found = node_causes(case, node)
     for entry in case.entries(rsc, node):
@@ -46,7 +46,7 @@ def ban_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Ca
     return shortest_first(found)
 
 
-def _not_allowed(case: Case, rsc: Resource, node: Node) -> Cause:
+def _not_allowed(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
     top = rsc.top(include_bundle=True).id
     if case.ws.symmetric_cluster:
         inside = f"it runs in the containers of {top}, not on {node.name} itself"
@@ -61,7 +61,7 @@ def _not_allowed(case: Case, rsc: Resource, node: Node) -> Cause:
     )
 
 
-def location_name(case: Case, id: str) -> tuple[str, str]:
+def location_name(case: SchedulerDecisions, id: str) -> tuple[str, str]:
     """Resolve a location constraint or rule id to the constraint's id and the rule's text ("" without a rule)."""
     element = case.elements.get(id)
     if element is None or element.tag != "rule":
@@ -83,7 +83,7 @@ def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
     return Cause(kind="action", node=node.name, text=text) if ground else None
 
 
-def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _location(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     if cause := pending_stop_cause(entry.id, node):
         return [cause]
     id, rule = location_name(case, entry.id)
@@ -96,11 +96,11 @@ def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     return [Cause(kind=entry.kind, id=id, node=node.name, value=-INF, text=text, remedy=remedy)]
 
 
-def _health(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _health(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return [health_cause(case, node, entry)]
 
 
-def health_cause(case: Case, node: Node, entry: Entry) -> Cause:
+def health_cause(case: SchedulerDecisions, node: Node, entry: Entry) -> Cause:
     shown, remedy = describe_health(case.ws, node)
     id, _ = case.node_pair(node, worst_health(node) or "#health")
     return Cause(
@@ -113,11 +113,11 @@ def health_cause(case: Case, node: Node, entry: Entry) -> Cause:
     )
 
 
-def _ticket(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _ticket(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return [ticket_cause(case, rsc, entry.id)]
 
 
-def ticket_cause(case: Case, rsc: Resource, id: str) -> Cause:
+def ticket_cause(case: SchedulerDecisions, rsc: Resource, id: str) -> Cause:
     each: Resource | None = rsc
     while each is not None:
         for constraint in each.ticket_constraints:
@@ -135,7 +135,7 @@ def ticket_cause(case: Case, rsc: Resource, id: str) -> Cause:
     return Cause(kind="ticket", id=id, text="it needs a ticket that is not granted")
 
 
-def _orphan(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _orphan(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return [
         Cause(
             kind=entry.kind,
@@ -145,7 +145,7 @@ def _orphan(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> 
     ]
 
 
-def _lock(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _lock(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     home = rsc.lock_node.name if rsc.lock_node is not None else "another node"
     return [
         Cause(
@@ -158,7 +158,7 @@ def _lock(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> li
     ]
 
 
-def _exclusive(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _exclusive(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     top = rsc.top(include_bundle=True)
     id = ""
     for element in case.elements.values():
@@ -181,7 +181,7 @@ def _exclusive(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
     ]
 
 
-def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _colocation(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     found = find_colocation_partner(case, rsc, entry)
     if found is None:
         return []
@@ -212,7 +212,7 @@ def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int)
 
 
 def _incomplete_primary_cause(
-    case: Case, found: ColocationPartner, there: list[Resource], node: Node, depth: int
+    case: SchedulerDecisions, found: ColocationPartner, there: list[Resource], node: Node, depth: int
 ) -> Cause:
     """Explain that a resource cannot run because the one it is colocated with is blocked or partly stopped."""
     state, why = f"which is blocked on {node.name}", [cause for leaf in there for cause in case.unmanaged_causes(leaf)]
@@ -227,7 +227,7 @@ def _has_remedy(causes: tuple[Cause, ...]) -> bool:
     return any(cause.remedy or _has_remedy(cause.because) for cause in causes)
 
 
-def _promotion(case: Case, clone: Resource) -> tuple[Cause, ...]:
+def _promotion(case: SchedulerDecisions, clone: Resource) -> tuple[Cause, ...]:
     """Return the main reason why a clone has no promoted instance, or an empty tuple if none is known."""
     for leaf in clone.leaves():
         answer = case.role_answer(leaf)
@@ -236,7 +236,7 @@ def _promotion(case: Case, clone: Resource) -> tuple[Cause, ...]:
     return ()
 
 
-def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _dependent(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     other = entry.other
     if other is None or depth >= MAX_CAUSE_DEPTH:
         return []
@@ -260,7 +260,9 @@ def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
     ]
 
 
-def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resource, tuple[Cause, ...]]:
+def _find_banned_dependent(
+    case: SchedulerDecisions, rsc: Resource, node: Node, depth: int
+) -> tuple[Resource, tuple[Cause, ...]]:
     """Find which resource in a chain of mandatory colocations is itself banned from the node, and why.
 
     The search starts at `rsc` and follows its dependents. If none is banned, return `rsc` without a cause.
@@ -277,7 +279,9 @@ def _find_banned_dependent(case: Case, rsc: Resource, node: Node, depth: int) ->
     return rsc, ()
 
 
-def _other_colocation_causes(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
+def _other_colocation_causes(
+    case: SchedulerDecisions, rsc: Resource, other: Resource, node: Node, depth: int
+) -> tuple[Cause, ...]:
     """Explain why a resource's colocation partner cannot run on a node, if another colocation is the reason."""
     for entry in case.entries(other, node) if depth < MAX_CAUSE_DEPTH else ():
         if entry.kind == Kind.COLOCATION and is_ban(entry) and entry.other is not rsc:
@@ -285,7 +289,7 @@ def _other_colocation_causes(case: Case, rsc: Resource, other: Resource, node: N
     return ()
 
 
-def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _capacity(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     missing = {
         name: (utilization_value(rsc.utilization, name), utilization_value(node.utilization, name))
         for name in rsc.utilization
@@ -316,7 +320,7 @@ def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     ]
 
 
-def _total(case: Case, node: Node, name: str) -> int:
+def _total(case: SchedulerDecisions, node: Node, name: str) -> int:
     used = sum(
         utilization_value(other.utilization, name)
         for top in case.ws.resources
@@ -326,19 +330,19 @@ def _total(case: Case, node: Node, name: str) -> int:
     return used + utilization_value(node.utilization, name)
 
 
-def _clone_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _clone_max(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     clone = case.collective(rsc)
     return [clone_max_cause(case, clone)] if clone is not None else []
 
 
-def clone_max_cause(case: Case, clone: Resource) -> Cause:
+def clone_max_cause(case: SchedulerDecisions, clone: Resource) -> Cause:
     id, _ = case.pair(clone, "clone-max")
     name, most = clone.id, clone.clone.clone_max
     text = f"{name} has all its instances (clone-max={most}), on {assigned_node_names(clone)}"
     return Cause(kind=Kind.CLONE_MAX, id=id, text=text, remedy=f"resource meta {name} set clone-max {most + 1}")
 
 
-def _clone_node_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _clone_node_max(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     clone = case.collective(rsc)
     if clone is None:
         return []
@@ -354,7 +358,7 @@ def _clone_node_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: 
     ]
 
 
-def _ordering(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _ordering(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     first = entry.other
     if first is None:
         return []
@@ -369,13 +373,13 @@ def _ordering(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     ]
 
 
-def _connection(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _connection(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return [
         Cause(kind=entry.kind, node=node.name, text=f"it cannot run on a guest or remote node, and {node.name} is one")
     ]
 
 
-def _failures(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+def _failures(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return failure_causes(case, rsc, entry, node)
 
 
@@ -389,7 +393,7 @@ _WRITERS: dict[str, _Writer] = {
 }  # fmt: skip
 
 
-def contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def contributions(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Return the contributions to the resource's score on the node, largest first, excluding bans."""
     found: dict[tuple[str, str], Cause] = {}
     for entry in case.entries(rsc, node):
@@ -399,7 +403,7 @@ def contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     return sorted(found.values(), key=lambda cause: -abs(cause.value or 0))
 
 
-def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
+def _contribution(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node) -> Cause:
     value = entry.value or 0
     points = f"{'+' if value > 0 else ''}{score_text(value)}"
     id, other = entry.id, entry.other.id if entry.other is not None else ""
@@ -428,7 +432,7 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
     return Cause(kind=entry.kind, id=id, node=node.name, value=value, text=text)
 
 
-def _has_only_stickiness(case: Case, rsc: Resource, node: Node) -> bool:
+def _has_only_stickiness(case: SchedulerDecisions, rsc: Resource, node: Node) -> bool:
     """Return whether stickiness is the only preference that the resource and its dependents have for the node."""
     asked, kinds = [rsc], set()
     for each in asked:  # the list grows during iteration

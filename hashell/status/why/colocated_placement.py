@@ -14,11 +14,11 @@ from hashell.status.why.scheduled_cib import is_ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 
 def colocation_causes(
-    case: Case, rsc: Resource, node: Node, why: Callable[[Resource], list[Cause]], depth: int
+    case: SchedulerDecisions, rsc: Resource, node: Node, why: Callable[[Resource], list[Cause]], depth: int
 ) -> list[Cause]:
     """Explain which colocation constraint placed the resource on its node; empty if none did.
 
@@ -35,7 +35,7 @@ def colocation_causes(
     return [leader.cause(node, because=tuple(deeper[:1]))]
 
 
-def _find_deciding_partner(case: Case, rsc: Resource, node: Node) -> ColocationPartner | None:
+def _find_deciding_partner(case: SchedulerDecisions, rsc: Resource, node: Node) -> ColocationPartner | None:
     """Return the colocated resource that keeps this resource off an otherwise usable node, or None.
 
     Within a group, the chain is followed back to the first member.

@@ -11,7 +11,7 @@ from hashell.status.why.explanation_model import Cause
 if TYPE_CHECKING:
     from hashell.stack.pengine.decision_log import Entry
     from hashell.stack.pengine.state import Colocation, Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 #: The roles that a colocation may demand of the other resource.
 _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
@@ -23,7 +23,9 @@ class ColocationPartner:
     `words` describes the constraint, and `place` names the partner's nodes.
     """
 
-    def __init__(self, case: Case, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation) -> None:
+    def __init__(
+        self, case: SchedulerDecisions, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation
+    ) -> None:
         group = rsc.parent if entry.id == "#group-members" else None
         self.other, self.role = other, coloc.primary_role if coloc.primary_role in _ROLES else Role.UNKNOWN
         self.id = group.id if group is not None else ("" if entry.id.startswith("#") else entry.id)
@@ -41,7 +43,7 @@ class ColocationPartner:
         return Cause(kind=Kind.COLOCATION, id=self.id, node=node.name, text=text, **more)
 
 
-def find_colocation_partner(case: Case, rsc: Resource, entry: Entry) -> ColocationPartner | None:
+def find_colocation_partner(case: SchedulerDecisions, rsc: Resource, entry: Entry) -> ColocationPartner | None:
     """Return the other resource of the colocation behind a recorded scheduler decision, or None."""
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
     return (
@@ -51,7 +53,7 @@ def find_colocation_partner(case: Case, rsc: Resource, entry: Entry) -> Colocati
     )
 
 
-def constraint_remedy(case: Case, id: str, rsc: Resource) -> str:
+def constraint_remedy(case: SchedulerDecisions, id: str, rsc: Resource) -> str:
     if id.startswith(("cli-ban-", "cli-prefer-")):
         element = case.elements.get(id)
         named = element.get("rsc") if element is not None else None

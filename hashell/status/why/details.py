@@ -78,7 +78,7 @@ def build_resource_details(
     assert shot.cib is not None
     try:
         explanation = explain_resource(shot.cib, name, node)
-        story.add("Why", [*_arrival(shot, name), *explanation.lines(called)])
+        story.add("Why", [*_describe_failover_start(shot, name), *explanation.lines(called)])
         story.suggest_commands(*suggest_commands(explanation, shot.board.places(name)))
         story.by_hand = list_manual_repairs(explanation)
     except HashellError as error:
@@ -113,7 +113,7 @@ def build_resource_details(
     return story
 
 
-def _arrival(shot: Snapshot, name: str) -> list[str]:
+def _describe_failover_start(shot: Snapshot, name: str) -> list[str]:
     """Return a note if the resource started on its current node right after a node was fenced, else [].
 
     Placement scores alone would not show that a failover put it there.

@@ -20,9 +20,9 @@ from hashell.status.why.expired_rules import is_rule_expired
 from hashell.status.why.explanation_model import Answer, Cause, Explanation, is_soft_cause, shortest_first
 from hashell.status.why.failures import describe_last, repeated_failures
 from hashell.status.why.pending_operations import MIGRATING, describe_pending_operation, describe_pending_probes
-from hashell.status.why.placement import candidates, here_causes, leave_causes, not_there_causes
+from hashell.status.why.placement import candidates, explain_chosen_node, leave_causes, not_there_causes
 from hashell.status.why.roles import role_answer
-from hashell.status.why.scheduled_cib import Case
+from hashell.status.why.scheduled_cib import SchedulerDecisions
 from hashell.status.why.stopped_resources import stopped_causes, unmanaged_causes
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
 
 
-class ResolvingCase(Case):
+class CauseTracer(SchedulerDecisions):
     """A scheduler result that can trace the cause of one resource's state through other resources."""
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
@@ -53,7 +53,7 @@ def explain_resource(
     `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
     of lost nodes whose leases have expired. Raises HashellError for unknown names or if the scheduler rejects the CIB.
     """
-    case = ResolvingCase(cib, now, silent)
+    case = CauseTracer(cib, now, silent)
     rsc = case.resource(name)
     node = case.node(node_name) if node_name else None
     answers: list[Answer] = []
@@ -70,7 +70,7 @@ def explain_resource(
     return Explanation(resource=name, node=node_name, answers=tuple(answers), unseen=unseen)
 
 
-def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
+def answers_about(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> list[Answer]:
     """Explain the state and placement of a primitive or clone instance, optionally for one node only."""
     if node is not None:
         return [
@@ -90,7 +90,7 @@ def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
     return answers + explain_unmatched_rules(case, rsc, None)
 
 
-def _early_failover_answers(case: Case, rsc: Resource) -> list[Answer]:
+def _early_failover_answers(case: SchedulerDecisions, rsc: Resource) -> list[Answer]:
     """Report where the resource runs if it has failed over from a lost node that is not yet fenced, else []."""
     lost = rsc.id in case.taken_over or any(node.unclean for node in rsc.active_nodes)
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
@@ -99,7 +99,7 @@ def _early_failover_answers(case: Case, rsc: Resource) -> list[Answer]:
     return [Answer(question="here", text=f"{rsc.display_id()} already runs on {', '.join(up)}")]
 
 
-def _state(case: Case, rsc: Resource) -> Answer:
+def _state(case: SchedulerDecisions, rsc: Resource) -> Answer:
     """Explain where the resource runs now, where the scheduler will place it, and why."""
     name = rsc.display_id()
     current = current_node(rsc)
@@ -136,7 +136,7 @@ def _state(case: Case, rsc: Resource) -> Answer:
             text=f"{said}; if it is stopped, it will be started on {target.name}"
             if (said := describe_pending_probes(case, rsc))
             else f"{name} is stopped and is going to be started on {target.name}",
-            causes=tuple(here_causes(case, rsc, target)),
+            causes=tuple(explain_chosen_node(case, rsc, target)),
         )
     if current is not target:
         change = case.changes.get(rsc.id)
@@ -160,7 +160,7 @@ def _describe_blocked_stop(rsc: Resource) -> str:
     return ""
 
 
-def _explain_in_place(case: Case, rsc: Resource, node: Node) -> Answer:
+def _explain_in_place(case: SchedulerDecisions, rsc: Resource, node: Node) -> Answer:
     name, change = rsc.display_id(), case.changes.get(rsc.id)
     if change is not None and change.kind in ("Recover", "Restart", "Reload", "Re-promote"):
         causes = restart_causes(case, rsc)
@@ -185,17 +185,17 @@ def _explain_in_place(case: Case, rsc: Resource, node: Node) -> Answer:
     )
 
 
-def _stay_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _stay_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Return why the resource stays on its node, citing stickiness if another node would otherwise win."""
     best = [other for other in candidates(case, rsc) if other is not node]
     if best:
         causes = not_there_causes(case, rsc, best[0])
         if causes and causes[0].kind == "stickiness":
             return causes
-    return here_causes(case, rsc, node)
+    return explain_chosen_node(case, rsc, node)
 
 
-def _on_node(case: Case, rsc: Resource, node: Node) -> Answer:
+def _on_node(case: SchedulerDecisions, rsc: Resource, node: Node) -> Answer:
     name = rsc.display_id()
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
     if target is node or node in rsc.active_nodes:
@@ -222,14 +222,14 @@ def _is_forbidden(rsc: Resource, causes: list[Cause]) -> bool:
     return not all(map(is_soft_cause, causes))
 
 
-def _global_stop(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _global_stop(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Return the cluster-wide reasons why a resource is stopped, followed by those specific to the node."""
     found = [cause for cause in stopped_causes(case, rsc) if not cause.node]
     keys = {(cause.kind, cause.id) for cause in found}
     return found + [cause for cause in ban_causes(case, rsc, node) if (cause.kind, cause.id) not in keys]
 
 
-def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
+def _clone(case: SchedulerDecisions, clone: Resource, node: Node | None) -> list[Answer]:
     """Explain the state of each active or assigned clone instance, then why the other nodes have none."""
     answers: list[Answer] = []
     for leaf in clone.leaves():
@@ -268,7 +268,7 @@ def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
     return condense_clone_answers(clone.id, answers)
 
 
-def _instance_state(case: Case, leaf: Resource) -> Answer:
+def _instance_state(case: SchedulerDecisions, leaf: Resource) -> Answer:
     """Explain a clone instance's state, omitting the trivial cause that other nodes already have an instance."""
     answer = _state(case, leaf)
     if answer.question not in ("here", "starts"):
@@ -281,7 +281,7 @@ def _instance_state(case: Case, leaf: Resource) -> Answer:
     return replace(answer, causes=tuple(kept))
 
 
-def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -> list[Cause]:
+def _instance_causes(case: SchedulerDecisions, clone: Resource, spare: Resource, node: Node) -> list[Cause]:
     """Return why a clone has no instance on the node, preferring reasons that apply to the whole clone."""
     found = ban_causes(case, clone, node)
     if found:
@@ -292,7 +292,7 @@ def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -
     return causes or stopped_causes(case, spare)
 
 
-def explain_unmatched_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
+def explain_unmatched_rules(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> list[Answer]:
     """Report each of the resource's location rules that matches no node or, if one is given, not that node."""
     answers: list[Answer] = []
     each: Resource | None = rsc

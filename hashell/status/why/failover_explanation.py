@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.status.failover_summary import takeovers
-from hashell.status.simulation.fault_tolerance import Loss, Survival, current_or_planned_node
+from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss, current_or_planned_node
 from hashell.status.times import host_now
 from hashell.status.why.explanation_model import Answer, Cause
 
@@ -33,7 +33,7 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
 
 def _explain_no_failover(cib: _Element, name: str, *, spare: bool) -> str:
     """Return why the resource would not fail over even after fencing, or "" if it would."""
-    survival = Survival(cib, 0, host_now())
+    survival = FaultSimulator(cib, 0, host_now())
     top = next((top for top in survival.usual.resources if top.id == name), None)
     nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))} if top is not None else set()
     if top is None or len(nodes) != 1:

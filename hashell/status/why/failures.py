@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 _TIMEOUT, _NO_AGENT = "2", "7"  # op-status values
 
@@ -29,7 +29,7 @@ def name_of(rsc: Resource) -> str:
     return rsc.display_id()
 
 
-def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -> list[Cause]:
+def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node | None) -> list[Cause]:
     """Explain how a failure restricts where the resource can run, naming the failed operation if known."""
     where = entry.node or node
     name = name_of(rsc)
@@ -68,13 +68,13 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
     ]
 
 
-def _find_operation(case: Case, id: str, node: Node | None) -> _Element | None:
+def _find_operation(case: SchedulerDecisions, id: str, node: Node | None) -> _Element | None:
     """Return the failed operation with this id on the given node. Operation ids are unique only per node."""
     failed = (op for op in case.ws.failed if op.get("id") == id and (node is None or op.get("uname") == node.name))
     return next(failed, case.elements.get(id))
 
 
-def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> list[Answer]:
+def repeated_failures(case: SchedulerDecisions, rsc: Resource, node: Node | None = None) -> list[Answer]:
     """Report each node on which the resource is running but has failed more than once.
 
     Placement scores do not show such failures.
@@ -89,7 +89,7 @@ def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> li
     return answers
 
 
-def _threshold(case: Case, rsc: Resource, node: Node, cleanup: str) -> Cause:
+def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node, cleanup: str) -> Cause:
     worst, count, first = rsc, 0, ""
     for leaf in rsc.top().leaves() if not rsc.unique else rsc.leaves():
         failures, _ = failcount(case.ws, node, leaf)
@@ -129,7 +129,7 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
     return lasting.get(operation.get("rc-code") or "", f"fix the cause{at}" if reason else "")
 
 
-def _failed_operation(case: Case, rsc: Resource, node: Node | None) -> _Element | None:
+def _failed_operation(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> _Element | None:
     """Return the resource's last failed operation on the node, or None."""
     names = (rsc.id, rsc.history_id, rsc.xml_id())
     found: _Element | None = None
@@ -149,6 +149,6 @@ def _describe(operation: _Element | None, node: Node | None) -> str:
     return f"its {task}{where} failed: {result}" + (f" ({reason})" if reason else "")
 
 
-def describe_last(case: Case, rsc: Resource, node: Node) -> str:
+def describe_last(case: SchedulerDecisions, rsc: Resource, node: Node) -> str:
     """Describe the resource's last failed operation on the node."""
     return _describe(_failed_operation(case, rsc, node), node)

@@ -72,7 +72,7 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
             "was then scheduled for promotion on {}" if is_done else "needed this fencing in order to be promoted on {}"
         )
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
-        said += _services(gone, away, is_done)
+        said += _describe_resource_recovery(gone, away, is_done)
     seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"fencing took {seconds:.1f} s")
@@ -114,7 +114,7 @@ def _decision(
             plan = plan_of(cib, None)
         except HashellError:
             continue
-        if reason := plan.condemned.get(node):
+        if reason := plan.nodes_needing_fencing.get(node):
             devices = Names.of(cib).devices
             gone = [change for change in plan.changes if change.origin == node and change.id not in devices]
             led = {base_name(change.id) for change in gone if change.details.startswith("Promoted")}
@@ -129,7 +129,7 @@ def _decision(
     return None
 
 
-def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
+def _describe_resource_recovery(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
     """Describe where a fenced node's resources moved, with their downtime if the logs show it.
 
     `is_done` is whether fencing succeeded. Only the logs can confirm that the resources started afterwards.

@@ -10,7 +10,7 @@ from hashell.model.cib.node_kinds import remote_nodes
 from hashell.status.board.build import build_board, find_connection_attempt
 from hashell.status.board.recent_fencing import find_causes
 from hashell.status.node_health import describe_health, is_banned_by_health
-from hashell.status.why.explain import ResolvingCase, explain_resource
+from hashell.status.why.explain import CauseTracer, explain_resource
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
 from hashell.status.why.failure_summary import explain_fencing
 from hashell.status.why.fencing import describe_fencing_and_loss, headline
@@ -51,7 +51,7 @@ def explain_node(
     `records` supplies logs and saved scheduler inputs. `now` defaults to the CIB's `execution-date`, or else the
     current time.
     """
-    case = ResolvingCase(cib, now)
+    case = CauseTracer(cib, now)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
     if last is not None and last.state == "success" and node.unclean:
@@ -94,7 +94,7 @@ def explain_voter(name: str, *, here: bool) -> Explanation:
     return Explanation(resource="", node=name, answers=(answer,))
 
 
-def _services(case: ResolvingCase, node: Node) -> list[str]:
+def _services(case: CauseTracer, node: Node) -> list[str]:
     """Return the names of the primitives active on a node."""
     leaves = [leaf for top in case.ws.resources for leaf in top.leaves()]
     return [leaf.display_id() for leaf in leaves if node in leaf.active_nodes]

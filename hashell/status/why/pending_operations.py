@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 _DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote": "demoted"}
 MIGRATING = ("migrate_to", "migrate_from")
 
 
-def describe_pending_operation(case: Case, rsc: Resource) -> str:
+def describe_pending_operation(case: SchedulerDecisions, rsc: Resource) -> str:
     """Describe the resource's pending operation, as in `web is being started on node3 (since …)`, or return ""."""
     node, task = rsc.pending_node, rsc.pending_action or ""
     if node is None or not node.online or task not in (*_DONE, *MIGRATING):
@@ -41,13 +41,13 @@ def _describe_route(migration: _Element | None) -> str:
     return f" from {migration.get('migrate_source')} to {migration.get('migrate_target')}"
 
 
-def describe_pending_probes(case: Case, rsc: Resource) -> str:
+def describe_pending_probes(case: SchedulerDecisions, rsc: Resource) -> str:
     """Describe the resource's pending probes, or return "" if there are none."""
     nodes = [node.name for node in case.ws.nodes if node.online and _pending(case, rsc, node, "monitor") is not None]
     return f"the state of {rsc.display_id()} is not known yet: it is being probed on {' '.join(nodes)}" if nodes else ""
 
 
-def _pending(case: Case, rsc: Resource, node: Node, task: str) -> _Element | None:
+def _pending(case: SchedulerDecisions, rsc: Resource, node: Node, task: str) -> _Element | None:
     """Return the history entry of a pending non-recurring `task` on the node, or None."""
     names = (rsc.id, rsc.history_id, rsc.xml_id())
     for state in case.ws.cib.iterfind("status/node_state"):

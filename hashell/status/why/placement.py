@@ -15,7 +15,7 @@ from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 
 def score_on(rsc: Resource, node: Node) -> int:
@@ -23,24 +23,26 @@ def score_on(rsc: Resource, node: Node) -> int:
     return entry.score if entry is not None else -INF
 
 
-def candidates(case: Case, rsc: Resource) -> list[Node]:
+def candidates(case: SchedulerDecisions, rsc: Resource) -> list[Node]:
     """Return the nodes that could run the resource, highest score first."""
     usable = [node for node in case.ws.nodes if is_node_available(node) and score_on(rsc, node) >= 0]
     return sorted(usable, key=lambda node: -score_on(rsc, node))
 
 
-def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
+def explain_chosen_node(case: SchedulerDecisions, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
     """Return the reasons why the scheduler chose this node for the resource."""
     container = node.remote.launcher if node.is_guest() and node.remote is not None else None
     if container is not None and rsc.is_bundled():
         host = container.assigned_node.node if container.assigned_node is not None else None
-        deeper = here_causes(case, container, host, depth + 1) if host is not None else []
+        deeper = explain_chosen_node(case, container, host, depth + 1) if host is not None else []
         where = f", which is on {host.name}" if host is not None else ""
         text = f"it runs in its container {container.id}{where}"
         return [Cause(kind="container", node=node.name, text=text, because=tuple(deeper[:1]))]
     others = [other for other in candidates(case, rsc) if other is not node]
     if not others:
-        followed = colocation_causes(case, rsc, node, lambda other: here_causes(case, other, node, depth + 1), depth)
+        followed = colocation_causes(
+            case, rsc, node, lambda other: explain_chosen_node(case, other, node, depth + 1), depth
+        )
         return followed or _negative_alternative_causes(case, rsc, node) or _only_node(case, rsc, node)
     own, best = score_on(rsc, node), others[0]
     rival = score_on(rsc, best)
@@ -63,7 +65,7 @@ def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[C
     return [Cause(kind="tie", node=node.name, text=_tie(case, rsc, node, best, own))]
 
 
-def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
+def _tie(case: SchedulerDecisions, rsc: Resource, node: Node, best: Node, score: int) -> str:
     equal = f"{node.name} and {best.name} have the same score ({score_text(score)})"
     if node in rsc.active_nodes:
         return f"{equal}, and it already runs on {node.name}"
@@ -72,7 +74,7 @@ def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
     return f"{equal}, but {node.name} had fewer resources or comes first by name"
 
 
-def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _negative_alternative_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Explain that a resource runs on its node because the best alternative has a negative score.
 
     Return [] if no other available node has a finite negative score.
@@ -90,7 +92,7 @@ def _negative_alternative_causes(case: Case, rsc: Resource, node: Node) -> list[
     return [Cause(kind="score", node=node.name, value=own, text=text, because=against)]
 
 
-def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def _only_node(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Explain that a resource can run on only one node, giving the main reason why each other node is banned."""
     others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
     if not others:
@@ -113,12 +115,12 @@ def _is_due_to_dependent(cause: Cause) -> bool:
     return cause.kind in (Kind.DEPENDENT, AVOIDED)
 
 
-def negative_contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def negative_contributions(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Return the negative contributions to the resource's score on the node."""
     return [cause for cause in contributions(case, rsc, node) if (cause.value or 0) < 0]
 
 
-def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
+def not_there_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
     """Return the reasons why a resource that is not stopped is not placed on this node."""
     found = ban_causes(case, rsc, node)
     if found:
@@ -142,7 +144,7 @@ def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
                     remedy=f"resource move {name_of(rsc.top())} {node.name}",
                 )
             ]
-        return here_causes(case, rsc, chosen)
+        return explain_chosen_node(case, rsc, chosen)
     gains = contributions(case, rsc, chosen)
     sticky = next((cause for cause in gains if cause.kind == Kind.STICKINESS), None)
     remedy = f"resource move {name_of(rsc.top())} {node.name}"
@@ -176,9 +178,9 @@ def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     ]
 
 
-def leave_causes(case: Case, rsc: Resource, old: Node, new: Node) -> list[Cause]:
+def leave_causes(case: SchedulerDecisions, rsc: Resource, old: Node, new: Node) -> list[Cause]:
     """Return the reasons why the resource moves from node `old` to `new`."""
     found = ban_causes(case, rsc, old)
     if found:
         return found
-    return not_there_causes(case, rsc, old) or here_causes(case, rsc, new)
+    return not_there_causes(case, rsc, old) or explain_chosen_node(case, rsc, new)

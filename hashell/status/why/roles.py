@@ -16,10 +16,10 @@ from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 
-def role_answer(case: Case, rsc: Resource) -> Answer | None:
+def role_answer(case: SchedulerDecisions, rsc: Resource) -> Answer | None:
     """Explain the role of a clone instance, or return None if it is not promotable or not assigned to a node."""
     clone = rsc.top()
     if not clone.promotable or rsc.assigned_node is None:
@@ -43,7 +43,7 @@ def _instance(rsc: Resource) -> Resource:
     return rsc
 
 
-def _promoted_text(case: Case, rsc: Resource) -> str:
+def _promoted_text(case: SchedulerDecisions, rsc: Resource) -> str:
     assert rsc.assigned_node is not None
     name, node = rsc.display_id(), rsc.assigned_node.node.name
     if rsc.orig_role == Role.PROMOTED and rsc.assigned_node.node in rsc.active_nodes:
@@ -54,7 +54,7 @@ def _promoted_text(case: Case, rsc: Resource) -> str:
     return f"{name} is going to be promoted on {node}"
 
 
-def _promotion_causes(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
+def _promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Resource) -> list[Cause]:
     for action in rsc.actions_by_task.get("promote", ()):
         if not action.optional and not action.runnable:
             return unrunnable_causes(case, action)
@@ -85,7 +85,7 @@ def _where(instance: Resource) -> str:
     return f"the instance on {node}"
 
 
-def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
+def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource) -> list[Cause]:
     """Return the contributions to an instance's promotion score."""
     assert rsc.assigned_node is not None
     node = rsc.assigned_node.node
@@ -134,7 +134,7 @@ def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     return found
 
 
-def _no_promotion_causes(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
+def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Resource) -> list[Cause]:
     assert rsc.assigned_node is not None
     clone, node = rsc.top(), rsc.assigned_node.node
     if parse_role(rsc.meta.get("target-role")) == Role.UNPROMOTED:
@@ -190,7 +190,7 @@ def _no_promotion_causes(case: Case, rsc: Resource, instance: Resource) -> list[
     return [_promoted_max_cause(case, clone, node)]
 
 
-def _promoted_max_cause(case: Case, clone: Resource, node: Node) -> Cause:
+def _promoted_max_cause(case: SchedulerDecisions, clone: Resource, node: Node) -> Cause:
     """Return the cause for an instance that is not promoted because promoted-max is reached."""
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max

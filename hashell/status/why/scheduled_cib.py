@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from hashell.status.why.explanation_model import Answer, Cause
 
 
-class Case(ABC):
+class SchedulerDecisions(ABC):
     """A scheduler run on a copy of a CIB, with the reason for each decision recorded for later lookup.
 
     The abstract methods, implemented in the `explain` module, let causes be followed from one resource to the next.

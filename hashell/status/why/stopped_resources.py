@@ -16,10 +16,10 @@ from hashell.status.why.unavailable_nodes import maintenance
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 
-def target_cause(case: Case, rsc: Resource) -> Cause | None:
+def target_cause(case: SchedulerDecisions, rsc: Resource) -> Cause | None:
     """Return a cause if the resource's effective target-role is Stopped, otherwise None."""
     if parse_role(rsc.meta.get("target-role")) != Role.STOPPED:
         return None
@@ -31,7 +31,7 @@ def target_cause(case: Case, rsc: Resource) -> Cause | None:
     )
 
 
-def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
+def unmanaged_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     """Return the reasons why the resource is unmanaged or blocked; empty if it is managed."""
     if rsc.managed:
         return []
@@ -82,7 +82,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
     return shortest_first(found)
 
 
-def no_fence_device(case: Case) -> Cause:
+def no_fence_device(case: SchedulerDecisions) -> Cause:
     return Cause(
         kind=Kind.NO_FENCING,
         id=case.option("stonith-enabled"),
@@ -91,7 +91,7 @@ def no_fence_device(case: Case) -> Cause:
     )
 
 
-def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
+def _by_meta(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     found = []
     if is_true(rsc.meta.get("maintenance")):
         id, owner = case.pair(rsc, "maintenance")
@@ -116,7 +116,7 @@ def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
     return found
 
 
-def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
+def stopped_causes(case: SchedulerDecisions, rsc: Resource, depth: int = 0) -> list[Cause]:
     """Return the reasons why the resource runs on no node, most direct first."""
     if rsc.variant != Variant.PRIMITIVE:
         return _collective(case, rsc, depth)
@@ -174,7 +174,7 @@ def _rank_cause(cause: Cause) -> tuple[bool, bool]:
     return not any(each.failed for each in walk([cause])), cause.kind == Kind.COLOCATION and not cause.because
 
 
-def _collective(case: Case, rsc: Resource, depth: int) -> list[Cause]:
+def _collective(case: SchedulerDecisions, rsc: Resource, depth: int) -> list[Cause]:
     """Return why a group, clone or bundle is stopped, based on its first stopped member."""
     if depth > MAX_CAUSE_DEPTH:
         return []

@@ -11,10 +11,10 @@ from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node
-    from hashell.status.why.scheduled_cib import Case
+    from hashell.status.why.scheduled_cib import SchedulerDecisions
 
 
-def node_causes(case: Case, node: Node) -> list[Cause]:
+def node_causes(case: SchedulerDecisions, node: Node) -> list[Cause]:
     """Return the reasons why the node cannot run resources, most severe first."""
     if node.is_guest():
         return _guest(node)
@@ -62,7 +62,7 @@ def node_causes(case: Case, node: Node) -> list[Cause]:
     return found
 
 
-def maintenance(case: Case, node: Node) -> Cause:
+def maintenance(case: SchedulerDecisions, node: Node) -> Cause:
     id, _ = case.node_pair(node, "maintenance")
     return Cause(
         kind="node-maintenance",
@@ -73,7 +73,7 @@ def maintenance(case: Case, node: Node) -> Cause:
     )
 
 
-def _unclean(case: Case, node: Node) -> Cause:
+def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
     fencing = next((a for a in case.ws.actions if a.task == "stonith" and a.node is node), None)
     reason = f" ({fencing.reason})" if fencing is not None and fencing.reason else ""
     said = f"{node.name} is unclean{reason} and may still be running resources"

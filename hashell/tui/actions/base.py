@@ -97,7 +97,7 @@ class MonitorBase(TypeAhead):
             name = row.node or (row.subject if row.kind == "node" else "")
         return next((n for n in self.view.shown.board.nodes if n.name == name), None)
 
-    def top_of(self, view: ResourceView) -> ResourceView:
+    def top_level_resource(self, view: ResourceView) -> ResourceView:
         """Return the movable unit of a resource: its top-level group, clone or bundle, or the resource itself."""
         views = self.view.shown.board.resources
         if view.depth == 0 or view not in views:

@@ -235,7 +235,7 @@ class ClusterActions(MonitorBase):
         if found is None:
             self.warn("select a resource first")
             return None
-        return self.top_of(found) if top else found
+        return self.top_level_resource(found) if top else found
 
     def _choose_node(self, question: str, nodes: list[NodeView], then: Callable[[str], None]) -> None:
         here = self.selected_node()
@@ -409,12 +409,12 @@ class ClusterActions(MonitorBase):
 
         def answered(yes: bool | None) -> None:
             if yes:
-                self.run_worker(self._take_back(last), group="change")
+                self.run_worker(self._roll_back(last), group="change")
 
         effect, foresee = "\n".join(describe_rollback(last, describe_user())), self.preview_stream(planned_undo(last))
         self.push_screen(Confirm(f"Undo: {change_label(last)}?", effect, foresee), answered)
 
-    async def _take_back(self, change: Change) -> None:
+    async def _roll_back(self, change: Change) -> None:
         view = self.view
         operator = view.watched.operator
         assert operator is not None

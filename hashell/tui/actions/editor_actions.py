@@ -99,7 +99,7 @@ class EditorActions(ViewActions):
         if 0 <= start <= event.x < start + len(_NO_FENCING):
             self.action_fencing()
 
-    def desk_of(self, view: ClusterView) -> DraftWorker | None:
+    def get_draft_worker(self, view: ClusterView) -> DraftWorker | None:
         """Return the worker that holds a cluster's draft, or None if the editor has not been opened."""
         return self._desks.get(view)
 

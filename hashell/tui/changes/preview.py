@@ -26,7 +26,7 @@ from hashell.status.membership.lease import read_expired_leases
 from hashell.status.membership.view import RingView
 from hashell.status.simulation.cleared_failures import without_failures
 from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
-from hashell.status.simulation.fault_tolerance import Survival
+from hashell.status.simulation.fault_tolerance import FaultSimulator
 from hashell.status.simulation.impact import describe_partition_risk, fencing_warnings_for_stop
 from hashell.status.simulation.status_recorder import as_if_down, as_if_up
 from hashell.status.times import host_now
@@ -218,7 +218,7 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
             wanted = _edit_copy(wanted, partial(clear_node_attribute, name=name, attribute="maintenance"))
     if killed:
         wanted = _edit_copy(wanted, partial(_disable_migration, names=working))
-    if (working or voters) and not Survival(cib, 0, host_now(), ring).has_quorum_without(names):
+    if (working or voters) and not FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names):
         wanted.set("have-quorum", "0")
     return wanted
 

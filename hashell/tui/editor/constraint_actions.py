@@ -8,7 +8,7 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.authoring.constraint_forms.constraint_sentence import Sentence, new_rule, rule_of
+from hashell.authoring.constraint_forms.constraint_sentence import Sentence, load_sentence, new_sentence
 from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.forms.bindings import Members
@@ -67,7 +67,7 @@ class RuleActions(StudioBase):
 
     async def open_rule(self, name: str) -> bool:
         """Open a constraint for editing as a fill-in-the-blanks sentence. Return False if it is too complex."""
-        rule = await self.desk.do(lambda draft: rule_of(_copy(draft), name))
+        rule = await self.desk.do(lambda draft: load_sentence(_copy(draft), name))
         if rule is None:
             return False
         await self.open_editor(RuleView(rule), name, name)
@@ -81,7 +81,7 @@ class RuleActions(StudioBase):
         about = entry.id if entry is not None and entry.section == SERVICES else ""
 
         def begin(draft: Draft) -> Sentence:
-            return new_rule(_copy(draft), about)
+            return new_sentence(_copy(draft), about)
 
         await self.open_editor(RuleView(await self.desk.do(begin)), "", "a new rule")
 

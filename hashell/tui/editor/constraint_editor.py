@@ -160,11 +160,11 @@ class RuleView(Editor):
 
     def _move_to_slot(self, place: int) -> None:
         self._place = min(max(place, 0), len(self.slots) - 1)
-        self.typed, self.marked, self._is_refused = None, self._marks(), False
+        self.typed, self.marked, self._is_refused = None, self._selected_resources(), False
         self._update_choices()
         self._draw()
 
-    def _marks(self) -> list[str]:
+    def _selected_resources(self) -> list[str]:
         """Return the resource ids in the constraint editor's current field, or [] unless it holds two or more."""
         words = self.sentence.values.get(self.slot, "").split()
         several = self._takes_several and len(words) > 1
@@ -173,7 +173,7 @@ class RuleView(Editor):
     @property
     def _is_changed(self) -> bool:
         """Whether the user has entered a value that is not yet stored in the constraint's current field."""
-        return self.typed is not None or self.marked != self._marks()
+        return self.typed is not None or self.marked != self._selected_resources()
 
     def _update_choices(self) -> None:
         """List the values for the constraint editor's current field that match the typed text."""

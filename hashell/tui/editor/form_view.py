@@ -291,7 +291,7 @@ class FormView(Editor):
         """Return whether the focused field holds a partial value that may still become valid."""
         focused = self.screen.focused
         here = isinstance(focused, FieldInput) and focused.field is field
-        return here and field.may_become(self.values.get(field.key, ""))
+        return here and field.may_become_valid(self.values.get(field.key, ""))
 
     def on_descendant_focus(self) -> None:
         if self.faults:

@@ -79,7 +79,7 @@ def deferred_effects_warning(wanted: etree._Element) -> str:
     later = "Stops, moves and restarts are deferred until that ends, and are not shown below."
     if board.maintenance:
         return f"The cluster is in maintenance. {later}"
-    alone = board.highest(lambda view: view.maintenance or not view.managed)
+    alone = board.find_outermost(lambda view: view.maintenance or not view.managed)
     names = list(dict.fromkeys(base_name(view.id) for view in alone))
     return f"The cluster is not managing {format_name_list(names)}. {later}" if names else ""
 
@@ -109,8 +109,11 @@ def _review_sections(
     for name in forecast.failed_starts:
         happens.append(f"  {name} cannot start: {unstartable[name]}\n", bad)
     yield "What would happen", happens
-    if forecast.anyway:
-        yield "What happens even without this change", Text("".join(f"  {line}\n" for line in forecast.anyway))
+    if forecast.unrelated_actions:
+        yield (
+            "What happens even without this change",
+            Text("".join(f"  {line}\n" for line in forecast.unrelated_actions)),
+        )
     wrong = Text()
     for finding in findings:
         mark, style = ("✗", bad) if finding.is_error else ("!", warn)

@@ -84,7 +84,7 @@ class DetailRequest:
         )
 
     @property
-    def is_of_all(self) -> bool:
+    def selects_all_nodes(self) -> bool:
         """Whether the selection is the whole row of node states, so that there is no single node to describe."""
         return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
 
@@ -92,14 +92,14 @@ class DetailRequest:
         """Return the lines for the pane: the row's full text and its details. This may be slow."""
         lines = ["  ".join(text for text, _ in self.row.cells if text)] if self.whole else []
         try:
-            story = self._story()
+            story = self._build_details()
         except HashellError as error:
             return [*lines, str(error)]
         if story is None:
             return lines or [*self.instead]
         return [*lines, *([""] if lines else []), story.title, *story.text().splitlines()]
 
-    def _story(self) -> DetailReport | None:
+    def _build_details(self) -> DetailReport | None:
         row, shot = self.row, self.shot
         if shot.cib is None:
             return None
@@ -212,7 +212,7 @@ class Beside(Horizontal):
         if question.is_like(self._asked):
             return
         self._asked = question
-        if question.is_of_all:
+        if question.selects_all_nodes:
             self._answered([*question.instead])
             return
         self._new.set()
@@ -225,7 +225,7 @@ class Beside(Horizontal):
             self._new.clear()
             await asyncio.sleep(_CALM)
             question = self._asked
-            if question is None or question.is_of_all or self._new.is_set():
+            if question is None or question.selects_all_nodes or self._new.is_set():
                 continue
             began = time.process_time()
             lines = await asyncio.to_thread(question.answer)

@@ -102,14 +102,14 @@ def _state(view: ClusterView) -> list[HeaderItem]:
     # Until a DC is elected, have-quorum is left over from when the CIB was last written.
     quorate = board.have_quorum and (bool(board.dc) or votes is None or votes.total >= votes.quorum)
     online, nodes = sum(node.state == "online" for node in board.nodes), len(board.nodes)
-    runs, resources = board.served()
+    runs, resources = board.count_running()
     if board.partial:
         return [HeaderItem(name, "head", 1)]
     if board.drawn:
         return [HeaderItem(name, "head", 1), HeaderItem("offline configuration, no cluster", "mark")]
     trouble = any(r.problem for r in board.resources)
     unwatched = board.unwatched()
-    doubts = ((unwatched, "unwatched"), (board.probed(), "being probed"), (board.unknown(), NOT_SEEN))
+    doubts = ((unwatched, "unwatched"), (board.count_probing(), "being probed"), (board.unknown(), NOT_SEEN))
     beside = "".join(f" + {count} {word}" for count, word in doubts if count)
     return [
         HeaderItem(name, "head", 1),
@@ -216,7 +216,7 @@ def problems_text(
         return line
     lines: list[Text] = []
     for index, problem in enumerate(findings):
-        style = styles.get(problem.word, Style())
+        style = styles.get(problem.style_name, Style())
         time = f" ({said})" if (said := problem.time(now)) else ""
         words = textwrap.wrap(
             f"{problem.sign} {problem.render_message(called)}{time}", max(width, 10), subsequent_indent="  "

@@ -42,7 +42,7 @@ def summary(view: ClusterView, age: float) -> Iterator[str]:
     votes = view.live.ring.votes if view.live.ring is not None else None
     counted = f", with {votes.total} of {votes.expected} votes" if votes is not None else ""
     yield f"There is {'quorum' if board.have_quorum else 'NO quorum'}{counted}."
-    runs, resources = board.served()
+    runs, resources = board.count_running()
     unwatched = board.unwatched()
     beside = f"; {unwatched} more {'are' if unwatched > 1 else 'is'} not monitored" if unwatched else ""
     yield f"{runs} of {resources} resources run{beside}."

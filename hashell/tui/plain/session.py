@@ -106,7 +106,12 @@ class PlainMonitor:
 
     def _feed(self, view: ClusterView) -> Feed:
         ways = EndpointSelector(view)
-        return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
+        return Feed(
+            ways.open,
+            partial(self._came, view),
+            partial(self._handle_connection_state, view),
+            ways.wait_for_better_connection,
+        )
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
         """Store a new cluster status snapshot, and print the events and problem changes since the previous one."""
@@ -126,7 +131,7 @@ class PlainMonitor:
         self.say(who + event_line(event) for event in view.events() if event not in known[0])
         self.say(who + line for line in changed_lines(known[1], findings))
 
-    def _state(self, view: ClusterView, trouble: str) -> None:
+    def _handle_connection_state(self, view: ClusterView, trouble: str) -> None:
         if trouble != view.trouble and (trouble or view.trouble != "connecting"):
             told = f"STALE: {trouble}. Earlier output may be outdated" if trouble else "Connection restored"
             self._say(f"{name_of(view)}: {told}.")
@@ -190,7 +195,7 @@ class PlainMonitor:
         if view.live.cib is None:
             return ["No cluster data yet."]
         if verb == "why":
-            return _detail_lines(await asyncio.to_thread(self._story, *rest))
+            return _detail_lines(await asyncio.to_thread(self._build_details, *rest))
         return (await self._simulate(verb, rest)).lines
 
     def _clusters(self) -> Iterator[str]:
@@ -206,7 +211,7 @@ class PlainMonitor:
         self.current = found
         return summary(self.view, self.feeds[found].age)
 
-    def _story(self, name: str, node: str = "") -> DetailReport:
+    def _build_details(self, name: str, node: str = "") -> DetailReport:
         shot = self.view.live
         if name in (each.name for each in shot.board.nodes):
             replay = self.view.watched.replay

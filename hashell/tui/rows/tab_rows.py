@@ -26,7 +26,7 @@ def problem_rows(problems: Iterable[Problem], now: float, called: Callable[[str]
     return [
         Row(
             f"{i}/{p.kind}/{p.subject}",
-            (("notice" if p.notice else p.kind, "dim"), (p.time(now), ""), (p.render_message(called), p.word)),
+            (("notice" if p.notice else p.kind, "dim"), (p.time(now), ""), (p.render_message(called), p.style_name)),
             p.kind,
             p.subject,
             p.node,
@@ -86,7 +86,7 @@ def attribute_rows(shot: Snapshot) -> list[Row]:
         rows.append(
             Row(
                 f"{a.node}/{a.name}",
-                ((a.name, ""), (a.node, "head"), (a.value, "bad" if a.poor else ""), (remark, "dim")),
+                ((a.name, ""), (a.node, "head"), (a.value, "bad" if a.is_degraded else ""), (remark, "dim")),
                 "node",
                 a.node,
                 a.node,
@@ -158,7 +158,7 @@ def operation_rows(log: OperationLog) -> list[Row]:
 def _agent_row(times: AgentTimes) -> Row:
     slow = times.slowest
     median = sorted(times.took)[len(times.took) // 2]
-    word = "bad" if times.share >= _NEXT else "warn" if times.share >= _NEAR else "ok"
+    word = "bad" if times.timeout_fraction >= _NEXT else "warn" if times.timeout_fraction >= _NEAR else "ok"
     return Row(
         f"{times.agent}/{times.task}",
         (
@@ -167,7 +167,7 @@ def _agent_row(times: AgentTimes) -> Row:
             (f"{len(times.took)}, {times.failed} failed" if times.failed else str(len(times.took)), ""),
             (f"{median} ms", ""),
             (f"{slow.took} ms" if slow else "-", word),
-            (f"{times.share:4.0%} of {times.timeout / 1000:g} s", word),
+            (f"{times.timeout_fraction:4.0%} of {times.timeout / 1000:g} s", word),
             (f"{slow.resource} on {slow.node}" if slow else "", ""),
             (_sparkline(times.took), "dim"),
         ),

@@ -77,7 +77,7 @@ def cluster_row(number: int, name: str, view: ClusterView, age: float) -> Row:
         said = "" if view.trouble == "connecting" else view.trouble
         return Row(str(number), ((name, "head"), state, *(("", ""),) * 4, (said, "warn")), "cluster")
     problems = view.findings()
-    online, (runs, resources) = sum(node.state == "online" for node in board.nodes), board.served()
+    online, (runs, resources) = sum(node.state == "online" for node in board.nodes), board.count_running()
     marks = "  ".join(piece.text for piece in cluster_warnings(board))
     wrong = view.trouble or (problems[0].text if problems else marks)
     wrong = "   ".join(filter(None, (draft_label(view), wrong)))

@@ -73,7 +73,7 @@ class LiveSnapshotSource:
         self._callback: Callable[[], None] = lambda: None
         self._later: asyncio.TimerHandle | None = None
         self._reasons = FencingReasons(cluster)
-        self._controllers = ControllerWatch(cluster.silent_controller, lambda: self._callback())
+        self._controllers = ControllerWatch(cluster.find_unresponsive_controller, lambda: self._callback())
         self._health = HealthWatch(lambda: self._callback())
         self._watching: list[asyncio.Task[None]] = []
         self.alive = cluster.alive

@@ -22,7 +22,7 @@ from hashell.status.board.problems import problems_of
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.resource_move import Move
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.fault_tolerance import Loss, Survival
+from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss
 from hashell.status.simulation.fault_tolerance_report import table_data, table_lines
 from hashell.status.simulation.impact import fencing_warnings_for_stop
 from hashell.status.simulation.plans import plan_of
@@ -138,7 +138,7 @@ def test_the_board_tells_it_before_and_after_the_loss() -> None:
 def test_forecasts_count_on_no_fencing_that_nobody_can_do() -> None:
     assert not plan_of(running(OFF_2 + OFF_3, "node1")).fencing and "node1" in plan_of(running(OFF_2, "node1")).fencing
     assert effects(running(OFF_2), running(OFF_2 + OFF_3))[0].startswith("no node can fence node1 any more")
-    survival = Survival(deepcopy(running(OFF_2)), 2, host_now())
+    survival = FaultSimulator(deepcopy(running(OFF_2)), 2, host_now())
     assert survival.outcome(Loss(nodes=("node1",))).unfenced == []
     assert survival.outcome(Loss(nodes=("node1", "node3"))).unfenced == ["node1"]
 
@@ -170,7 +170,7 @@ def test_what_ran_on_a_node_in_maintenance_starts_elsewhere_once_that_is_fenced(
     assert hashell("configure", "load", "update", "-", stdin=DEVICES + "primitive web Dummy\n").code == 0
     assert hashell("node", "maintenance", "node1").code == 0
     let_run(cib_file, web="node1")
-    outcome = Survival(etree.parse(cib_file).getroot(), 1, host_now()).outcome(Loss(nodes=("node1",)))
+    outcome = FaultSimulator(etree.parse(cib_file).getroot(), 1, host_now()).outcome(Loss(nodes=("node1",)))
     assert not outcome.down and [move[:2] for move in outcome.moved if move[0] == "web"] == [("web", "node1")]
 
 
@@ -270,14 +270,14 @@ def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Pa
     root = with_a_failed_device(cib_file)
     (told,) = (problem for problem in problems_of(build_board(root)) if problem.subject == "f")
     assert told.what.startswith("fencing of node1 may fail, as f is not running") and told.remedy == "configure edit f"
-    survival = Survival(root, 1, host_now())
+    survival = FaultSimulator(root, 1, host_now())
     assert "But fencing of node1 may fail" in "\n".join(table_lines(survival, list(survival.outcomes())))
     assert table_data(survival, [])["doubts"] == [told.what]
     assert [survival.outcome(Loss(nodes=(name,))).as_json()["doubted"] for name in NODES] == [["node1"], [], []]
 
 
 def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_runs_there() -> None:
-    survival = Survival(
+    survival = FaultSimulator(
         running(OFF_2 + OFF_3 + "location w web inf: node2\nlocation r rest inf: node2\n"), 1, host_now()
     )
     outcome = survival.outcome(Loss(nodes=("node1",)))

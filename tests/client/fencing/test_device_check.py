@@ -13,7 +13,7 @@ import pytest
 
 from hashell.client.cluster_source import LiveSource
 from hashell.client.fence_probe import probe_device_in_cluster
-from hashell.client.fencing.device_check import ask_device
+from hashell.client.fencing.device_check import probe_device
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.wire.stonithd.client import FenceDevice, FenceOutcome, FencerClient
@@ -48,27 +48,27 @@ class Fencer:
 )
 async def test_on_and_off_are_answers(outcome: FenceOutcome, good: bool, text: str) -> None:
     fencer = Fencer(outcome)
-    test = await ask_device(cast(FencerClient, fencer), "power", "node1")
+    test = await probe_device(cast(FencerClient, fencer), "power", "node1")
     assert (test.good, test.text) == (good, text)
     assert fencer.asked == [("power", "status", "node1")]
 
 
 async def test_an_agent_without_status_is_monitored() -> None:
     fencer = Fencer(FenceOutcome(0, 0), flags=0)
-    assert (await ask_device(cast(FencerClient, fencer), "power", "node1")).text == "it answers"
+    assert (await probe_device(cast(FencerClient, fencer), "power", "node1")).text == "it answers"
     assert fencer.asked == [("power", "monitor", "")]
 
 
 async def test_nothing_is_sent_that_may_switch_something() -> None:
     fencer = Fencer(FenceOutcome(0, 0), params={"pcmk_status_action": "off"})
-    test = await ask_device(cast(FencerClient, fencer), "power", "node1")
+    test = await probe_device(cast(FencerClient, fencer), "power", "node1")
     assert not test.good and "pcmk_status_action=off" in test.text
     assert not fencer.asked
 
 
 async def test_a_device_that_is_not_in_use_there() -> None:
     fencer = Fencer(FenceOutcome(0, 0))
-    assert not (await ask_device(cast(FencerClient, fencer), "other", "node1")).known
+    assert not (await probe_device(cast(FencerClient, fencer), "other", "node1")).known
 
 
 async def test_the_device_of_an_embedded_cluster(tmp_path: Path) -> None:

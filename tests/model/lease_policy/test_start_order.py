@@ -7,7 +7,7 @@ import random
 import pytest
 from lxml import etree
 
-from hashell.model.lease_policy.start_order import Sequences, in_start_order
+from hashell.model.lease_policy.start_order import ResourceOrdering, in_start_order
 from tests.stack.pengine import cibs
 
 BOTH = ("true", "false")
@@ -48,7 +48,7 @@ def sets(*given: tuple[str, str]) -> str:
     ],
 )
 def test_groups_and_orders(constraints: str, pairs: str, order: str) -> None:
-    before = Sequences.of(cib(constraints)).below
+    before = ResourceOrdering.of(cib(constraints)).below
     assert sorted(first + then for then, firsts in before.items() for first in firsts) == pairs.split()
     assert "".join(in_start_order("abcd", before)) == order
 
@@ -98,7 +98,10 @@ def test_stops_wait_for_each_other_as_in_a_transition(seed: int) -> None:
     }
     stops = {f"{id}_stop_0": id for id in "abcde"}
     theirs = {(stops[first], stops[then]) for first, then in closure(waits) if first in stops and then in stops}
-    assert closure({(first, then) for then, firsts in Sequences.of(root).below.items() for first in firsts}) == theirs
+    assert (
+        closure({(first, then) for then, firsts in ResourceOrdering.of(root).below.items() for first in firsts})
+        == theirs
+    )
 
 
 def beside(one: str, other: str, more: str = "", score: str = "INFINITY") -> str:
@@ -120,11 +123,11 @@ def beside(one: str, other: str, more: str = "", score: str = "INFINITY") -> str
 )
 def test_what_may_start_on_another_node_is_no_ground(symmetrical: str, colocations: str, certain: bool) -> None:
     order = f'<rsc_order first="a" then="b" symmetrical="{symmetrical}"/>'
-    assert Sequences.of(cib(order + colocations)).grounds == {"d": {"c"}} | ({"b": {"a"}} if certain else {})
+    assert ResourceOrdering.of(cib(order + colocations)).grounds == {"d": {"c"}} | ({"b": {"a"}} if certain else {})
 
 
 def test_a_group_may_have_no_order() -> None:
-    assert Sequences.of(cib("", UNORDERED)) == Sequences()
+    assert ResourceOrdering.of(cib("", UNORDERED)) == ResourceOrdering()
 
 
 def test_a_long_chain_is_no_trouble() -> None:
@@ -135,5 +138,7 @@ def test_a_long_chain_is_no_trouble() -> None:
 def test_members_of_an_uncollocated_group_need_not_share_a_node() -> None:
     meta = UNORDERED.replace("ordered", "collocated")
     group = f'<group id="g">{meta}<primitive id="a"/><primitive id="b"/></group>'
-    found = Sequences.of(etree.fromstring(f"<cib><configuration><resources>{group}</resources></configuration></cib>"))
+    found = ResourceOrdering.of(
+        etree.fromstring(f"<cib><configuration><resources>{group}</resources></configuration></cib>")
+    )
     assert (found.below, found.grounds) == ({"b": {"a"}}, {})

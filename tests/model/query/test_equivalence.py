@@ -15,7 +15,7 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.node_references import find_exclusive_references
 from hashell.model.lease_policy.early_failover import find_early_failover_candidates
 from hashell.model.lease_policy.eligibility import coverage_of
-from hashell.model.lease_policy.start_order import Sequences
+from hashell.model.lease_policy.start_order import ResourceOrdering
 from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.hypothetical_cluster import as_if_started
@@ -37,7 +37,12 @@ def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> 
         "checks": sorted(each.text() for each in found if not each.text().startswith(ADDED)),
         "health": health,
         "plans": [plan_of(lost), plan_of(lost, silent=[1])],
-        "lease": [coverage_of(cib), list(find_early_failover_candidates(cib)), Sequences.of(cib), takeovers(cib)],
+        "lease": [
+            coverage_of(cib),
+            list(find_early_failover_candidates(cib)),
+            ResourceOrdering.of(cib),
+            takeovers(cib),
+        ],
         "fencing": [fencing_of_nodes(cib), check_coverage(Cib(cib), "node2")],
         "removed with node3": find_exclusive_references(Cib(cib), "node3"),
     }

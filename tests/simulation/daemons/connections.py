@@ -213,7 +213,7 @@ class LeaseLink:
         self._lost = lost
         self.again()
 
-    def want(self, wanted: bool, alone: bool) -> None:
+    def set_enabled(self, wanted: bool, alone: bool) -> None:
         self._ask(lambda ring: ring.want_lease(wanted, alone))
 
     def block_virtual_ips(self) -> None:

@@ -66,7 +66,7 @@ class ControllerProcess(Process):
                 (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh), self._attributes.do
             ),
             fx.RequestFencing: self.fencer.fence,
-            fx.WantLease: lambda asked: self.leases.want(asked.wanted, asked.alone),
+            fx.WantLease: lambda asked: self.leases.set_enabled(asked.wanted, asked.alone),
             fx.BlockVirtualIps: lambda _asked: self.leases.block_virtual_ips(),
             fx.OpenIpc: nothing,
         }
@@ -125,7 +125,7 @@ class ControllerProcess(Process):
     def freeze(self, seconds: float) -> None:
         """The controller notices its own pause before anything else, whatever wakes the process first."""
         pulse = PauseDetector(0.0)
-        pulse.follow(self.world.token_ms / 1000)
+        pulse.set_token_timeout(self.world.token_ms / 1000)
         last = self.node.monotonic // pulse.period * pulse.period
         pulse.beat(last)
 

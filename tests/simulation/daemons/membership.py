@@ -31,7 +31,9 @@ class RingProcess(Process):
         net.start(node.id)
         ring = net.node(node.id)
         totem = ring.config.totem
-        lease = Lease(node.id, totem.members, compute_report_delay(totem.with_lease_timing().bridge), closed=closed)
+        lease = Lease(
+            node.id, totem.members, compute_report_delay(totem.with_lease_timing().max_renewal_gap), closed=closed
+        )
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
         is_voter = node.id in self.world.voters
         self._unfit = (
@@ -124,7 +126,7 @@ class RingProcess(Process):
         lease.nodes = tuple(sorted(ring.config.totem.members))
         if self._timing is not ring.timing:
             self._timing = ring.timing
-            lease.silence = compute_report_delay(self._timing.with_lease_timing().bridge)
+            lease.silence = compute_report_delay(self._timing.with_lease_timing().max_renewal_gap)
         self._lease.tick(self.world.net.now)
         self._publish()
         self.node.after(_TICK, lambda: self.take(self._tick))

@@ -38,7 +38,7 @@ FAULTS = (
     Fault(
         "lease-of-a-dead-daemon",
         _CORE,
-        "Lease.give_up_doubt",
+        "Lease.assume_excluded",
         "return self.closed",
         "return False",
         "",

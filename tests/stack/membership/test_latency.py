@@ -23,13 +23,13 @@ def test_the_worst_counts_for_an_hour() -> None:
 def test_a_single_event_is_not_usual() -> None:
     lateness = LatencyHistory()
     lateness.note(0.5, 30.0)
-    assert (lateness.usual(30.0), lateness.minutes(30.0)) == (0.0, 1)
+    assert (lateness.compute_typical_peak(30.0), lateness.minutes(30.0)) == (0.0, 1)
     for minute in range(1, 60):
         lateness.note(0.002, 60.0 * minute)
-    assert (lateness.worst(3599.0), lateness.usual(3599.0), lateness.minutes(3599.0)) == (0.5, 0.002, 60)
+    assert (lateness.worst(3599.0), lateness.compute_typical_peak(3599.0), lateness.minutes(3599.0)) == (0.5, 0.002, 60)
     for minute in range(0, 60, 10):
         lateness.note(0.1, 60.0 * minute)
-    assert lateness.usual(3599.0) == 0.1
+    assert lateness.compute_typical_peak(3599.0) == 0.1
 
 
 @pytest.mark.parametrize(("late", "waited"), [(0.040, 0.0), (0.0, 0.040), (0.030, 0.040)])

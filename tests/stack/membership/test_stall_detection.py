@@ -42,7 +42,7 @@ def test_a_lost_token_is_not_blamed_on_a_peer() -> None:
         net.start(n)
     assert net.run_until(lambda: converged(net), 5)
     node = net.node(2)
-    node.totem.stalled(3.4)
+    node.totem.record_stall(3.4)
     lines = [getattr(effect, "text", "") for effect in node.call(node.totem.force_gather)]
     assert any("this node did not run for 3.4 s, forming" in line for line in lines)
     assert not any("a processor failed" in line for line in lines)
@@ -54,6 +54,6 @@ def test_the_next_token_ends_the_excuse() -> None:
         net.start(n)
     assert net.run_until(lambda: converged(net), 5)
     totem = net.node(1).totem
-    totem.stalled(3.4)
+    totem.record_stall(3.4)
     net.run(2)
     assert totem.stall == 0.0

@@ -153,7 +153,7 @@ def test_a_node_that_was_late_gives_the_others_more_time() -> None:
     token = node.totem.config.token
     node.timer("consensus", net.now + token)
     assert node.totem.failed_list == []
-    node.timer("patience", net.now + token + node.totem.config.patience)
+    node.timer("patience", net.now + token + node.totem.config.grace_period)
     assert node.totem.failed_list == [2]
 
 

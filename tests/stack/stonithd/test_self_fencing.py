@@ -237,14 +237,14 @@ def test_a_fencer_that_comes_later_hears_what_lost_nodes_had_said() -> None:
     early.record_greeting("n3", lost.greeting())
     early.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
     late.waiting_ms, late.have_watchdog = 10_000, True
-    assert not late.does("n3", member=True)[0], "it is unknown"
+    assert not late.check_watchdog("n3", member=True)[0], "it is unknown"
     late.record_greeting("n4", etree.Element("stonith_command", st_op="poke"))
     late.record_greeting("n1", early.greeting())
-    assert not late.does("n3", member=True)[0] and late.does("n4", member=True)[0]
+    assert not late.check_watchdog("n3", member=True)[0] and late.check_watchdog("n4", member=True)[0]
     lost.resets_in = 5000
     late.record_greeting("n3", lost.greeting())
     late.record_greeting("n1", early.greeting())
-    assert late.does("n3", member=True)[0], "its own word counts more"
+    assert late.check_watchdog("n3", member=True)[0], "its own word counts more"
 
 
 def test_beside_pacemaker_a_watchdog_that_waits_longer_than_the_others_is_none() -> None:

@@ -20,7 +20,7 @@ class Process:
 
     def __init__(self, *, answered: bool = True) -> None:
         self.silence = HangDetector()
-        self.silence.begins(0.0)
+        self.silence.record_start(0.0)
         if answered:
             self.silence.heard(0.0)
 
@@ -29,7 +29,7 @@ class Process:
         now = 0.0
         while now < most:
             now += PERIOD + late
-            if self.silence.lasts(late, life(now)):
+            if self.silence.record_missed_check(late, life(now)):
                 return now
         return None
 
@@ -84,7 +84,7 @@ def test_each_process_that_hangs_again_is_borne_for_longer() -> None:
     process, seen = Process(), []
     for _ in range(6):
         seen.append(process.after(stopped))
-        process.silence.begins(0.0)
+        process.silence.record_start(0.0)
         process.silence.heard(1.0)
     assert seen == [
         HANG_TIMEOUT,

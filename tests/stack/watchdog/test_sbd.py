@@ -122,13 +122,17 @@ def test_only_diskless_sbd_ends_with_the_node_even_without_settings(
 def test_a_crashing_pacemaker_watcher_guards_nothing(node, monkeypatch, cause):
     node.start_sbd(DISKLESS)
     settings = NodeSettings(corosync_conf=node.root / "corosync.conf")
-    assert self_fencing_status.read_protection(settings).there and not self_fencing_status.obstacle(settings)
+    assert self_fencing_status.read_protection(settings).there and not self_fencing_status.find_watchdog_problem(
+        settings
+    )
     if cause == "no schemas":
         (node.root / "pacemaker.rng").unlink()
     else:
         monkeypatch.setattr(time, "clock_gettime", lambda clock: 0.1)
     found = self_fencing_status.read_protection(settings)
-    assert not found.there and not found.resets_in and found.problem in self_fencing_status.obstacle(settings)
+    assert (
+        not found.there and not found.resets_in and found.problem in self_fencing_status.find_watchdog_problem(settings)
+    )
 
 
 @pytest.mark.parametrize(("encoding", "resets_in"), [("utf-8-sig", 30000), ("latin-1", 30000), ("utf-16", 0)])

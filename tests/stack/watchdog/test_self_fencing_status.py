@@ -61,9 +61,12 @@ def test_our_own(settings: NodeSettings, running: dict[str, int]) -> None:
 def test_the_device_that_we_may_keep(settings: NodeSettings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     device = tmp_path / "watchdog1"
     monkeypatch.setenv("HASHELL_WATCHDOG", str(device))
-    assert self_fencing_status.own_device() is None and "this one has none" in self_fencing_status.obstacle(settings)
+    assert (
+        self_fencing_status.own_device() is None
+        and "this one has none" in self_fencing_status.find_watchdog_problem(settings)
+    )
     device.touch()
-    assert self_fencing_status.own_device() == device and not self_fencing_status.obstacle(settings)
+    assert self_fencing_status.own_device() == device and not self_fencing_status.find_watchdog_problem(settings)
     sbd.PROGRAM.touch()
     assert self_fencing_status.own_device() is None, "it belongs to sbd"
     sbd.PROGRAM.unlink()
@@ -78,9 +81,9 @@ def test_of_two_nodes_each_has_the_majority(settings: NodeSettings, running: dic
     """A disk decides between them, or a quorum device."""
     sbd.PID_FILE.write_text(f"{running['sbd']}\n")
     settings.corosync_conf.write_text(PAIR)
-    assert "needs a third vote" in self_fencing_status.obstacle(settings)
+    assert "needs a third vote" in self_fencing_status.find_watchdog_problem(settings)
     settings.corosync_conf.write_text(PAIR.replace("two_node: 1", "device {\n        model: net\n    }"))
-    assert not self_fencing_status.obstacle(settings)
+    assert not self_fencing_status.find_watchdog_problem(settings)
     settings.corosync_conf.write_text(PAIR)
     sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
-    assert not self_fencing_status.obstacle(settings)
+    assert not self_fencing_status.find_watchdog_problem(settings)

@@ -130,7 +130,7 @@ def test_what_a_dead_node_had_is_lost_on_the_board() -> None:
     board = build_board(dead(cluster(), "node2"), now=NOW)
     (db,) = [view for view in board.resources if view.id == "db"]
     assert (db.state, db.nodes, db.serves, db.problem) == ("Lost", ("node2",), False, True)
-    assert board.served() == (4, 6)
+    assert board.count_running() == (4, 6)
 
 
 def test_what_a_dead_node_had_is_lost_in_all_our_words(hashell: Hashell, cib_file: Path) -> None:
@@ -160,4 +160,4 @@ def test_instances_that_have_failed_for_good_are_missed() -> None:
     states = state(1, ran("web")) + state(2, stopped, attrs=given_up) + state(3, stopped, attrs=given_up)
     board = build_board(etree.fromstring(cib(clone("all", primitive("web")), nodes=3, states=states)))
     assert board.resources[0].state == "Started 1/3" and board.resources[0].problem
-    assert board.served()[1] == 3
+    assert board.count_running()[1] == 3

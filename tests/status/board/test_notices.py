@@ -397,7 +397,7 @@ def test_what_nobody_monitors_is_not_said_to_run_for_certain(
     board = seen(cib)
     (notice,) = notices_of(board)
     assert (notice.what, notice.remedy) == (told, f"configure monitor {remedy}")
-    assert (board.served(), board.unwatched()) == ((5, 6), 1)
+    assert (board.count_running(), board.unwatched()) == ((5, 6), 1)
     places = [row.cells[1][0] for row in board_rows(board, Folds(False)) if row.subject == resource]
     assert {"www": "run?", "disk": "PROMOTED?"}[resource] in places
 

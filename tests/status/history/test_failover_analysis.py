@@ -272,7 +272,7 @@ def _lost_in(found: list[LogLine], count: int) -> list[str]:
 def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_together() -> None:
     """The switch was off for a moment."""
     loss = only(_said(*_split("1", "2", "3")))
-    assert len(loss.nodes) == 3 and len({loss.last_sign(node) for node in loss.nodes}) == 1
+    assert len(loss.nodes) == 3 and len({loss.find_last_seen_time(node) for node in loss.nodes}) == 1
     assert _lost_in(_said(*_split("12", "34", "5")), 5) == ["12345"]
     assert _lost_in([line for line in _said(*_split("1", "2", "3")) if line.node != "node3"], 3) == ["123"]
     fenced = ("48:00", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
@@ -379,7 +379,7 @@ def test_what_stopped_for_want_of_quorum_was_down_until_somebody_confirmed_the_f
     other += _later("node3", ("45:53,150", "result of db_start_0 on node3: rc=0 status=0"))
     loss = only(lines(unfenced + voter + other))
     assert loss.downtime("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
-    assert loss.downtime("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
+    assert loss.downtime("web-ip") == pytest.approx(23.481, abs=0.002) and loss.find_quorum_loss() is None
 
 
 def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:

@@ -19,7 +19,7 @@ def test_durations_are_sorted_by_how_near_the_timeout_is() -> None:
         20_000,
         [15_500],
     )
-    assert abs(first.share - 0.775) < 1e-9
+    assert abs(first.timeout_fraction - 0.775) < 1e-9
     www = next(t for t in log.by_agent() if t.agent == "ocf:heartbeat:apache")
     assert www.timeout == 40_000 and www.slowest is not None and www.slowest.took == 4_000
 

@@ -16,17 +16,21 @@ TWO, THREE = ("node1", "node2"), ("node1", "node2", "node3")
 
 
 def test_who_is_only_in_the_file_or_never_came_is_coming() -> None:
-    assert NodeLists(THREE, TWO).coming(TWO) == ["node3"]
-    assert NodeLists(THREE, THREE).coming(TWO) == ["node3"], "the ring has read of it, and it has not started"
-    assert NodeLists(THREE, THREE, voters=("node3",)).coming(TWO) == []
-    assert NodeLists(THREE, TWO, voters=("node3",)).coming(TWO) == ["node3"]
-    assert NodeLists(("Node1", "node2"), TWO).coming(("NODE1", "node2")) == []
+    assert NodeLists(THREE, TWO).find_incomplete_joins(TWO) == ["node3"]
+    assert NodeLists(THREE, THREE).find_incomplete_joins(TWO) == ["node3"], (
+        "the ring has read of it, and it has not started"
+    )
+    assert NodeLists(THREE, THREE, voters=("node3",)).find_incomplete_joins(TWO) == []
+    assert NodeLists(THREE, TWO, voters=("node3",)).find_incomplete_joins(TWO) == ["node3"]
+    assert NodeLists(("Node1", "node2"), TWO).find_incomplete_joins(("NODE1", "node2")) == []
 
 
 def test_who_is_out_of_the_file_and_still_known_is_going() -> None:
-    assert NodeLists(TWO, THREE).going(()) == ["node3"]
-    assert NodeLists(TWO, TWO).going(["node3"]) == ["node3"], "the ring has forgotten it, and the CIB has not"
-    assert NodeLists(THREE, THREE).going(["node3"]) == []
+    assert NodeLists(TWO, THREE).find_incomplete_removals(()) == ["node3"]
+    assert NodeLists(TWO, TWO).find_incomplete_removals(["node3"]) == ["node3"], (
+        "the ring has forgotten it, and the CIB has not"
+    )
+    assert NodeLists(THREE, THREE).find_incomplete_removals(["node3"]) == []
 
 
 def test_a_file_without_names_says_nothing(tmp_path: Path) -> None:

@@ -8,15 +8,15 @@ from lxml import etree
 
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import from_epoch
-from hashell.status.simulation.fault_tolerance import Outcome, Survival, rank
+from hashell.status.simulation.fault_tolerance import FaultSimulator, Outcome, rank
 from hashell.status.simulation.fault_tolerance_report import table_data, table_lines
 from tests.stack.pengine.cibs import NOW, cib, clone, group, monitor, primitive, ran, state
 
 ORDERED = '<rsc_order id="o" first="db" then="web"/>'
 
 
-def survived(text: str, most: int = 1) -> tuple[Survival, dict[str, Outcome]]:
-    survival = Survival(parse(text), most, from_epoch(NOW, 0))
+def survived(text: str, most: int = 1) -> tuple[FaultSimulator, dict[str, Outcome]]:
+    survival = FaultSimulator(parse(text), most, from_epoch(NOW, 0))
     return survival, {outcome.loss.text(): outcome for outcome in survival.outcomes()}
 
 
@@ -105,7 +105,7 @@ def test_promotion_moves() -> None:
 def test_the_input_is_left_alone() -> None:
     tree = parse(three(primitive("web"), "web"))
     before = etree.tostring(tree)
-    list(Survival(tree, 1, from_epoch(NOW, 0)).outcomes())
+    list(FaultSimulator(tree, 1, from_epoch(NOW, 0)).outcomes())
     assert etree.tostring(tree) == before
 
 

@@ -57,7 +57,7 @@ def test_what_happens_anyway_is_no_effect_of_a_change() -> None:
     found = after.relative_to(before)
     assert found.summary == "stops 1, moves 1, restarts 0, starts 0"
     assert found.steps == ("stop     www  (n1)", "move     ip  (n1)")
-    assert found.disturbed == ("ip", "www") and found.anyway == ("stop     db  (n1)",)
+    assert found.disturbed == ("ip", "www") and found.unrelated_actions == ("stop     db  (n1)",)
     assert found.line().endswith("happens anyway: stop db (n1)")
     assert after.relative_to(Forecast()) == after
 
@@ -138,7 +138,7 @@ def test_what_is_blocked_with_the_change_and_without_happens_neither_way() -> No
     blocked = "Stop ip (blocked)", "Start ip2 (blocked)"
     before, after = predict(*blocked), predict(*blocked, "Start web")
     found = after.relative_to(before)
-    assert (found.steps, found.anyway, found.waiting) == (("start    web  (n1)",), (), ("ip", "ip2"))
+    assert (found.steps, found.unrelated_actions, found.waiting) == (("start    web  (n1)",), (), ("ip", "ip2"))
     shown = review_text(cluster(), Configuration(cluster()), found, (), (), {}, alone=True).plain
     assert "Waiting for quorum: ip and ip2" in shown and "(blocked)" not in shown
 

@@ -38,7 +38,7 @@ def test_what_no_device_is_for_is_not_fenced_and_its_services_stay() -> None:
     device += 'name="pcmk_host_list" value="n1"/></instance_attributes></primitive>'
     text = cib(device + primitive("web"), states=state(1) + lost, config=options(stonith_enabled="true"))
     plan = plan_of(parse(text))
-    assert not plan.fencing and not plan.disturbed and list(plan.condemned) == ["n2"]
+    assert not plan.fencing and not plan.disturbed and list(plan.nodes_needing_fencing) == ["n2"]
     assert plan.lines()[1:3] == [
         "  Cannot fence n2 'peer is no longer part of the cluster; no device covers it'",
         "  start    power  (n1)",

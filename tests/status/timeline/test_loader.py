@@ -6,7 +6,7 @@ import pytest
 
 from hashell.status.timeline.comparison import compare_states, state_at
 from hashell.status.timeline.details import explain_entry
-from hashell.status.timeline.loader import Past, open_past
+from hashell.status.timeline.loader import TimelineLoader, open_timeline
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry
 from tests.tui.pastfolder import AGO, past_folder
 
@@ -14,12 +14,12 @@ NOW = 1_700_000_000.0
 
 
 @pytest.fixture(scope="module")
-def past(tmp_path_factory: pytest.TempPathFactory) -> Past:
-    return open_past("folder", [str(past_folder(tmp_path_factory.mktemp("past"), NOW))], 0.0)
+def past(tmp_path_factory: pytest.TempPathFactory) -> TimelineLoader:
+    return open_timeline("folder", [str(past_folder(tmp_path_factory.mktemp("past"), NOW))], 0.0)
 
 
 @pytest.fixture(scope="module")
-def moments(past: Past) -> list[TimelineEntry]:
+def moments(past: TimelineLoader) -> list[TimelineEntry]:
     """As somebody knows them who took in every portion."""
     known: dict[str, dict[str, TimelineEntry]] = {}
     portions = list(past.read())
@@ -46,7 +46,7 @@ def test_changes_decisions_nodes_and_services_are_there(moments: list[TimelineEn
     assert len(decided) == 3 and not any("pe-input" in one.text for one in decided), "each is told once, in words"
 
 
-def test_a_moment_is_explained(past: Past, moments: list[TimelineEntry]) -> None:
+def test_a_moment_is_explained(past: TimelineLoader, moments: list[TimelineEntry]) -> None:
     change = "\n".join(explain_entry(past, the(moments, "stonith-enabled=true")))
     assert "Configuration changes" in change and "stonith-enabled=true" in change and "-" in change
     failure = "\n".join(explain_entry(past, the(moments, "db FAILED")))
@@ -56,7 +56,7 @@ def test_a_moment_is_explained(past: Past, moments: list[TimelineEntry]) -> None
 
 
 @pytest.mark.usefixtures("moments")
-def test_a_state_is_that_after_what_happened(past: Past) -> None:
+def test_a_state_is_that_after_what_happened(past: TimelineLoader) -> None:
     inputs = past.records.inputs()
     at_once = state_at(inputs, NOW - AGO - 1)
     assert at_once is not None and "pe-input-2" in at_once.words

@@ -78,7 +78,7 @@ def test_what_only_a_running_cluster_can_do_is_a_command_all_the_same() -> None:
         while (below := level.level(name)) is not None:
             level, name = below, words.pop(0)
         found = level.command(name)
-        assert found and found.least() <= len(words) <= (found.max_arguments() or 99), command
+        assert found and found.min_arguments() <= len(words) <= (found.max_arguments() or 99), command
 
 
 def test_what_has_to_be_corrected_is_proposed_before_another_try() -> None:

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.status.why import explain
 from hashell.status.why.clone_summary import condense_clone_answers
-from hashell.status.why.explain import ResolvingCase, explain_resource
+from hashell.status.why.explain import CauseTracer, explain_resource
 from hashell.status.why.explanation_model import Answer, walk
 from hashell.status.why.unavailable_nodes import node_causes
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
@@ -61,7 +61,7 @@ def test_starting_an_excluded_node_is_not_advised() -> None:
 
 def test_the_cause_for_several_remote_nodes_is_a_sentence() -> None:
     remotes = "".join(f'<primitive id="r{n}" class="ocf" provider="pacemaker" type="remote"/>' for n in (1, 2))
-    case = ResolvingCase(etree.XML(cib(remotes)), None)
+    case = CauseTracer(etree.XML(cib(remotes)), None)
     answers = [Answer(question="here", text="", node=f"n{n}") for n in range(4)]
     for node in map(case.node, ("r1", "r2")):
         node.online = node.unclean = False

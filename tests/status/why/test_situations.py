@@ -66,7 +66,7 @@ def test_every_remedy_is_a_command(situation: Situation) -> None:
         command = level.command(words[0])
         assert command is not None, cause.remedy
         most = command.max_arguments()
-        assert len(words) - 1 >= command.least(), cause.remedy
+        assert len(words) - 1 >= command.min_arguments(), cause.remedy
         assert most is None or len(words) - 1 <= most, cause.remedy
 
 

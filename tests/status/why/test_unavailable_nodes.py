@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.text.xml_format import parse
-from hashell.status.why.explain import ResolvingCase
+from hashell.status.why.explain import CauseTracer
 from hashell.status.why.unavailable_nodes import node_causes
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 
@@ -29,6 +29,6 @@ def test_only_who_has_quorum_is_to_declare_a_node_dead(listed: str, quorum: str,
     )
     root = parse(text)
     root.set("have-quorum", quorum)
-    case = ResolvingCase(root)
+    case = CauseTracer(root)
     (cause,) = node_causes(case, next(node for node in case.ws.nodes if node.name == "n1"))
     assert said in cause.text and cause.remedy == remedy

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from textual.widgets import OptionList, Static
 
-from hashell.authoring.constraint_forms.constraint_sentence import MORE, new_rule, rule_of
+from hashell.authoring.constraint_forms.constraint_sentence import MORE, load_sentence, new_sentence
 from hashell.grammar.configuration import Configuration
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.object_editor import Editor
@@ -29,7 +29,7 @@ def config() -> Configuration:
 
 
 async def test_a_rule_is_made_by_typing_and_choosing(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         assert view.slot == "relation", "what kind of rule it is comes first"
         await press(pilot, "enter", "a", "p", "enter")
@@ -39,7 +39,7 @@ async def test_a_rule_is_made_by_typing_and_choosing(config: Configuration) -> N
 
 
 async def test_slots_are_walked_and_changed(config: Configuration) -> None:
-    rule = rule_of(config, "web-with-db")
+    rule = load_sentence(config, "web-with-db")
     assert rule is not None
     view = RuleView(rule)
     async with alone(view) as (app, pilot):
@@ -53,7 +53,7 @@ async def test_slots_are_walked_and_changed(config: Configuration) -> None:
 
 async def test_a_sentence_goes_on_only_if_one_chooses_that(config: Configuration) -> None:
     for keys, goes_on in ((["enter"], False), (["down", "enter"], True)):
-        view = RuleView(new_rule(config, "web"))
+        view = RuleView(new_sentence(config, "web"))
         async with alone(view) as (app, pilot):
             await press(pilot, "enter", "a", "p", "enter")
             while view.slot != MORE:
@@ -65,7 +65,7 @@ async def test_a_sentence_goes_on_only_if_one_chooses_that(config: Configuration
 
 
 async def test_several_are_marked(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         await press(pilot, "enter", "a", "p", "space", "down", "space", "enter")
         assert app.last(Editor.Changed).statement == "colocation web-with-app inf: web app db"
@@ -76,7 +76,7 @@ async def test_several_are_marked(config: Configuration) -> None:
 
 
 async def test_of_nodes_there_is_one_in_a_rule(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         while view.field is None or view.field.kind != "resources":
             await press(pilot, "right")
@@ -90,7 +90,7 @@ async def test_of_nodes_there_is_one_in_a_rule(config: Configuration) -> None:
 
 
 async def test_a_number_is_taken_as_it_is_typed(config: Configuration) -> None:
-    rule = rule_of(config, "web-with-db")
+    rule = load_sentence(config, "web-with-db")
     assert rule is not None
     view = RuleView(rule)
     async with alone(view) as (app, pilot):
@@ -109,7 +109,7 @@ async def test_a_number_is_taken_as_it_is_typed(config: Configuration) -> None:
 
 
 async def test_what_cannot_be_is_refused_in_words(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         await press(pilot, "enter", "x", "y", "enter")
         assert view.slot == "2.resources"
@@ -125,19 +125,19 @@ async def test_what_cannot_be_is_refused_in_words(config: Configuration) -> None
 
 
 async def test_enter_takes_what_was_chosen_and_then_the_rule(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         await press(pilot, "enter", "a", "p", "enter", "enter", "enter")
         assert app.last(Editor.Done).statement == "colocation web-with-app inf: web app"
 
 
 async def test_nothing_is_chosen_by_looking_around(config: Configuration) -> None:
-    empty = RuleView(new_rule(config, "web"))
+    empty = RuleView(new_sentence(config, "web"))
     async with alone(empty) as (_, pilot):
         for _ in empty.slots:
             await press(pilot, "shift+tab")
         assert not empty.is_typed
-    rule = rule_of(config, "web-with-db")
+    rule = load_sentence(config, "web-with-db")
     assert rule is not None
     view = RuleView(rule)
     async with alone(view) as (_, pilot):
@@ -149,7 +149,7 @@ async def test_nothing_is_chosen_by_looking_around(config: Configuration) -> Non
 
 @pytest.mark.parametrize("key", ["backspace", "delete"])
 async def test_a_part_that_is_rubbed_out_is_gone(config: Configuration, key: str) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (app, pilot):
         await press(pilot, "enter", "a", "p", "enter")
         while view.slot != "more":
@@ -163,7 +163,7 @@ async def test_a_part_that_is_rubbed_out_is_gone(config: Configuration, key: str
 
 
 async def test_what_is_marked_is_taken_on_the_way_and_rubbed_out_one_by_one(config: Configuration) -> None:
-    view = RuleView(new_rule(config, "web"))
+    view = RuleView(new_sentence(config, "web"))
     async with alone(view) as (_, pilot):
         await press(pilot, "enter", "a", "p", "space", "down", "space", "tab", "shift+tab")
         assert view.sentence.values["2.resources"] == "app db"
@@ -172,7 +172,7 @@ async def test_what_is_marked_is_taken_on_the_way_and_rubbed_out_one_by_one(conf
 
 
 async def test_the_usual_kinds_of_rules_have_a_line_each_in_a_small_terminal(config: Configuration) -> None:
-    async with alone(RuleView(new_rule(config, "web"))) as (app, _):
+    async with alone(RuleView(new_sentence(config, "web"))) as (app, _):
         kinds = [str(option.prompt) for option in app.query_one(OptionList).options][:6]
         assert kinds[0] == "runs with another resource, on the same node"
         assert max(map(len, kinds)) <= 46, "what is left of 80 columns beside the tree"

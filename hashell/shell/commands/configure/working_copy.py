@@ -299,7 +299,7 @@ def leave(session: Session) -> bool:
     Return False if the shell should stay in `configure`.
     """
     if not session.pending:
-        if session.working_copy is not None and not session.working_copy.only_planned:
+        if session.working_copy is not None and not session.working_copy.is_previewed:
             _expect_loaded(session)
             if session.workspace.config.root is not session.workspace.original.root:  # edited, but to no effect
                 session.connection.check_stored()
@@ -330,7 +330,7 @@ def leave(session: Session) -> bool:
     elif session.workspace.was_refused:
         session.drop_workspace()  # the error was already printed and set the script's exit code
         return True
-    elif session.workspace.only_planned:
+    elif session.workspace.is_previewed:
         session.note(
             "nothing was committed, because the last command was `commit --plan`; add `commit` to apply the changes"
         )

@@ -43,7 +43,7 @@ def _names_at(loss: Loss, found: Records, names: Names) -> Names:
     The logs of a failover may mention objects that have since been deleted.
     """
     then = next((one for one in found.inputs() if one.when >= loss.when), None)
-    return names.beside(Names.of(read_input(then.path))) if then else names
+    return names.merge_earlier(Names.of(read_input(then.path))) if then else names
 
 
 def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
@@ -80,5 +80,5 @@ def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset
     if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        raise failed(f"{missing}{known_of} {describe_period(found)}", found.more(), reason="no-history")
+        raise failed(f"{missing}{known_of} {describe_period(found)}", found.suggest_wider_search(), reason="no-history")
     return loss, resources

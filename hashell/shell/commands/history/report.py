@@ -148,7 +148,7 @@ def _store_report(top: Path, options: ReportOptions) -> None:
         return
     handle, temporary = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     try:
-        mode = f"w:{COMPRESSION_BY_SUFFIX[options.ending or '.tar.gz']}"
+        mode = f"w:{COMPRESSION_BY_SUFFIX[options.archive_suffix or '.tar.gz']}"
         with os.fdopen(handle, "wb") as file, tarfile.open(fileobj=file, mode=mode) as tar:  # type: ignore[call-overload]
             tar.add(top, top.name)
             file.flush()

@@ -25,7 +25,9 @@ def peinputs(session: Session, words: list[str]) -> None:
     chosen = [one for word in numbers for one in found.choose_range(word)] if numbers else found.inputs()
     if not chosen:
         raise failed(
-            f"no transitions in {found.source} {describe_period(found)}", found.more(), reason="no-such-transition"
+            f"no transitions in {found.source} {describe_period(found)}",
+            found.suggest_wider_search(),
+            reason="no-such-transition",
         )
     if len(numbers) == len(words):
         for one in chosen:
@@ -77,7 +79,7 @@ def transition(session: Session, words: list[str]) -> None:
         else:
             log, _ = TransitionLog(found.lines()).of(one.name, one.when)
             if verb == "log":
-                session.page(redact_configuration("\n".join(map(str, found.shown(log)))))
+                session.page(redact_configuration("\n".join(map(str, found.filter_verbose(log)))))
             else:
                 session.out(" ".join(tags(log, one.name)))
         return

@@ -51,7 +51,7 @@ class LeaseConnection:
         self._lost = tuple(lost)
         self._request_read()
 
-    def want(self, wanted: bool, *, alone: bool = False) -> None:
+    def set_enabled(self, wanted: bool, *, alone: bool = False) -> None:
         """Ask the membership daemon to enable or disable fencing leases.
 
         `alone` means that the cluster keeps running without quorum.

@@ -143,7 +143,9 @@ class ExecutorState:
         known = self.resources.get(rsc_id)
         if known is None and not begins:
             agent = self.registered.get(rsc_id, agent)
-        if known is not None and (known.agent == agent or not begins or known.started or self.starting(rsc_id)):
+        if known is not None and (
+            known.agent == agent or not begins or known.started or self.find_pending_start(rsc_id)
+        ):
             return known, False
         self.resources[rsc_id] = Resource(rsc_id, agent)
         return self.resources[rsc_id], True
@@ -183,13 +185,13 @@ class ExecutorState:
     def active(self) -> list[str]:
         return [r.id for r in self.resources.values() if r.active]
 
-    def starting(self, rsc_id: str) -> Operation | None:
+    def find_pending_start(self, rsc_id: str) -> Operation | None:
         """Return the resource's start operation if one is in progress."""
         return next((op for _, op in self.operations_of(rsc_id) if op.action == "start"), None)
 
     def begun(self) -> list[str]:
         """Return the resources that are active or starting."""
-        return [r.id for r in self.resources.values() if r.active or self.starting(r.id)]
+        return [r.id for r in self.resources.values() if r.active or self.find_pending_start(r.id)]
 
     def history(self, node_id: str, node: str, without: Collection[str] = ()) -> etree._Element:
         """Build the operation history (`<lrm>`) that this node sends to the DC when it joins.

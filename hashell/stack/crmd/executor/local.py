@@ -144,7 +144,7 @@ class LocalExecutor(NodeExecutor):
         if resource.failed is not None and resource.failed.result.reason == SILENCED:
             resource.failed = None
 
-    def puts_down(self, id: str) -> bool:
+    def is_stopping_locally(self, id: str) -> bool:
         """Return whether a locally initiated stop of the resource is running or not yet recorded."""
         unrecorded = (done for results in self._awaited.values() for done, _ in results)
         operations = (*self.state.running.values(), *unrecorded)

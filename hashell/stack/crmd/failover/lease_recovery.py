@@ -23,7 +23,7 @@ from hashell.model.agent_result_codes import OcfCode
 from hashell.model.lease_policy import find_covered
 from hashell.model.lease_policy.agent_classification import NAMESPACE, Trait, trait_of
 from hashell.model.lease_policy.early_failover import find_failed_over
-from hashell.model.lease_policy.start_order import Sequences, in_start_order
+from hashell.model.lease_policy.start_order import ResourceOrdering, in_start_order
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import Agent
@@ -99,7 +99,7 @@ class LeaseRecovery:
             self._early, self._reading = self._answer is None, True
             self.ctx.cib("cib_query", None, None, 0, self._plan_stops)
 
-    def answered(self, answer: etree._Element) -> None:
+    def handle_join_reply(self, answer: etree._Element) -> None:
         """Hold the DC's reply to a join request until the resources with an expired fencing lease have stopped.
 
         The join is then confirmed.
@@ -112,7 +112,7 @@ class LeaseRecovery:
 
         Operations that the DC requested since are not blocked, and waiting for them would prevent the join forever.
         """
-        if self._waiting and not self.lrm.puts_down(self._waiting[0]):
+        if self._waiting and not self.lrm.is_stopping_locally(self._waiting[0]):
             self._waiting.pop(0)
             self._stop_next()
 
@@ -188,7 +188,7 @@ class LeaseRecovery:
         """
         if cib is None:
             return []
-        chains, sequences = find_covered(cib), Sequences.of(cib)
+        chains, sequences = find_covered(cib), ResourceOrdering.of(cib)
         self.lrm.start_guard.chains, self.lrm.start_guard.grounds = chains, sequences.grounds
         taken = list(dict.fromkeys([*chains, *find_failed_over(cib, self.ctx.node_id)]))
         timeouts = Timeouts(cib, from_epoch(int(self.ctx.epoch)))
@@ -198,8 +198,8 @@ class LeaseRecovery:
     def _stop_next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
             self._waiting.pop(0)
-        if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
-            self._stop_resource(self.lrm.state.resources[first], self.lrm.state.starting(first))
+        if self._waiting and not self.lrm.is_stopping_locally(first := self._waiting[0]):
+            self._stop_resource(self.lrm.state.resources[first], self.lrm.state.find_pending_start(first))
         self.lrm.start_guard.follow(self._waiting)
         self._continue_join()
 
@@ -212,7 +212,7 @@ class LeaseRecovery:
 
         A failed stop counts, because the cluster handles it. So does a resource whose history was cleaned up.
         """
-        resource, starting = self.lrm.state.resources.get(id), self.lrm.state.starting(id)
+        resource, starting = self.lrm.state.resources.get(id), self.lrm.state.find_pending_start(id)
         if resource is None or (resource.last is None and not starting):
             self._met.discard(id)  # its history was cleaned up, so a probe will find it
             return True
@@ -227,7 +227,7 @@ class LeaseRecovery:
             self.ctx.cib("cib_query", None, None, 0, self._plan_more_stops)
             return
         if self._waiting:
-            if answer is not None and self.joiner.put_off(answer, self._waiting):
+            if answer is not None and self.joiner.postpone_join(answer, self._waiting):
                 # The DC would take a failed monitor or a completed start for a second active instance.
                 self.lrm.told_stopped = frozenset(self._waiting)
                 self._answer, self.put_off = None, True

@@ -67,10 +67,10 @@ class LatePlanner:
         """Return the id of a lost node whose recovery waits only for the current transition, or None."""
         waits = self.ctx.state is State.TE and not self.te.graph.complete
         lost = self.standing.unserved
-        may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.counted_silent
+        may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.expired_lease_node_ids
         return lost if waits and may else None
 
-    def due(self) -> None:
+    def start_planning(self) -> None:
         """Start computing a failover plan if a running transition still delays recovery from a node failure.
 
         Called when the planning timer expires.
@@ -82,7 +82,7 @@ class LatePlanner:
         lost = self._find_lost_node()
         if rc or root is None or lost is None or count_histories(root) > MAX_HISTORIES:
             return
-        self.ctx.questions.learn(root)
+        self.ctx.questions.analyse_configuration(root)
         cib = move_to_new_document(root)
         running = find_exclusive_resources(cib).get(lost, frozenset())
         question = simulate_node_loss(cib, lost, self.ctx.node_id)
@@ -94,7 +94,7 @@ class LatePlanner:
             self._asked = _PlanRequest(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
-    def answered(self, reference: str, element: etree._Element | None) -> bool:
+    def handle_scheduler_reply(self, reference: str, element: etree._Element | None) -> bool:
         """Build a failover plan for a lost node from the scheduler's reply, and broadcast it.
 
         Return False if the reply belongs to another component's request.

@@ -107,7 +107,7 @@ class FailoverPlanner:
         self._round = None
         self.ctx.emit(CancelTimer(QUIET_TIMER))
 
-    def quiet(self) -> None:
+    def start_planning(self) -> None:
         """Start computing failover plans once the delay after the last cluster change has passed."""
         if self._is_useful:
             self.ctx.cib("cib_query", None, None, 0, self._read)
@@ -118,7 +118,7 @@ class FailoverPlanner:
         basis = Basis.of(self.ctx.peers, str(CibVersion.of(root)))
         if self._last is not None and self._last[0] == basis and not has_expired(self._last[1], self.ctx.epoch):
             return
-        self.ctx.questions.learn(root)
+        self.ctx.questions.analyse_configuration(root)
         if (size := count_histories(root)) > MAX_HISTORIES:
             self.ctx.log("info", f"not precomputing failover plans: too many resource histories ({size})")
             self._rested = self.ctx.now + _LATER
@@ -150,7 +150,7 @@ class FailoverPlanner:
             current.left.pop(0)
         self._round, self._last = None, (current.basis, current.until)
 
-    def answered(self, reference: str, element: etree._Element | None) -> bool:
+    def handle_scheduler_reply(self, reference: str, element: etree._Element | None) -> bool:
         """Broadcast one node's failover plan from the scheduler's reply, and start planning for the next node.
 
         Return False if the reply belongs to another component's request.

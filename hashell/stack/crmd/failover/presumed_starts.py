@@ -118,7 +118,7 @@ class PresumedStarts:
                 start.guessed = mark_started(cib, heir.node_id, heir.name, start.order.request)
                 start.marked = True
 
-    def put_off(self, transition: Transition) -> float:
+    def compute_transition_delay(self, transition: Transition) -> float:
         """Return the seconds to delay a transition that conflicts with a failover plan's placement, usually 0.
 
         The delay shows whether the lost node's fencing lease expires, which triggers the plan. If this node sees no
@@ -133,7 +133,7 @@ class PresumedStarts:
         )
         return max((0.0, *(start.period.since + LOSS_WINDOW - self.ctx.now for start in against)))
 
-    def decided(self, transition: Transition) -> set[str]:
+    def reconcile_with_transition(self, transition: Transition) -> set[str]:
         """Record which resource starts from failover plans a new transition supersedes.
 
         An abort may still prevent the superseding actions. Return the nodes where the scheduler assumed such a start

@@ -206,11 +206,11 @@ class FailoverRunner:
         self.end()
         self.expected.joined()
 
-    def decided(self, transition: Transition) -> set[str]:
+    def reconcile_with_transition(self, transition: Transition) -> set[str]:
         """Return the nodes that must rejoin the DC to report whether they started resources from a failover plan.
 
         That is needed if the new transition has no action for such a resource.
         """
-        if self.unserved in self.ctx.counted_silent:
+        if self.unserved in self.ctx.expired_lease_node_ids:
             self.unserved = None
-        return self.expected.decided(transition)
+        return self.expected.reconcile_with_transition(transition)

@@ -119,12 +119,12 @@ class Fencing:
                 return request
         return None
 
-    def peer_came(self, peer: Peer) -> None:
+    def handle_peer_rejoined(self, peer: Peer) -> None:
         """Forget a node's earlier fencing when it rejoins.
 
         Every controller does so, because any may be the DC when the node is lost again.
         """
-        self.te.node_came(peer.name)
+        self.te.handle_node_returned(peer.name)
         self.failures.pop(peer.name, None)
         self._unrecorded = {name: at for name, at in self._unrecorded.items() if name.lower() != peer.name.lower()}
 
@@ -168,7 +168,7 @@ class Fencing:
         self.te.confirm(action)
         wish = Completion.WAIT if hopeless else Completion.RESTART
         # If the lease has expired, actions that need no fencing continue: the node's resources are failing over.
-        self.te.graph.abort(0 if self.ctx.is_silent(action.node) else INFINITY, wish, "Stonith failed")
+        self.te.graph.abort(0 if self.ctx.is_lease_expired(action.node) else INFINITY, wish, "Stonith failed")
         self.te.advance()
         return False
 

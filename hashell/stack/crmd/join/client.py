@@ -41,7 +41,7 @@ class Joiner:
     def announce(self) -> None:
         self.ctx.send(self.ctx.request("join_announce", "crmd", "dc", origin="join_query_callback"))
 
-    def offered(self, message: etree._Element) -> None:
+    def handle_offer(self, message: etree._Element) -> None:
         """Accept a DC's join offer, and reply with a join request that carries the local CIB version."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
         if not can_join_dc(feature_set, self.ctx.feature_set):
@@ -82,7 +82,7 @@ class Joiner:
         )
         self.ctx.send(message, to=dc)
 
-    def put_off(self, answer: etree._Element, stopping: Collection[str]) -> bool:
+    def postpone_join(self, answer: etree._Element, stopping: Collection[str]) -> bool:
         """Postpone this node's join, asking the DC to proceed without it; return False if the DC cannot.
 
         The node announces itself again later. The resources that it is stopping are reported as stopped.
@@ -124,7 +124,7 @@ class Joiner:
         dc, extra = answer.get("src", ""), {"join_id": answer.get("join_id", ""), **extra}
         state = node_state(ourselves, "controld_query_executor_state", "cluster", "peer")
         state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping))
-        self.ctx.fit(state)
+        self.ctx.adapt_node_states(state)
         confirm = self.ctx.request(
             "join_confirm", "crmd", "dc", to=dc, payload=state, origin="do_cl_join_finalize_respond", extra=extra
         )

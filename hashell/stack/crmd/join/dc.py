@@ -340,7 +340,7 @@ class DcJoin:
         if peer.name in self.bad_sources:
             self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy, so allow another attempt
         if peer.name == self.best_node:
-            self.ctx.answered(self._sync_call)
+            self.ctx.pop_cib_callback(self._sync_call)
             self._forget_best()
             self.ctx.raise_input("ELECTION_DC")
             return

@@ -68,7 +68,7 @@ class Peer:
         return self.member and self.online
 
     @property
-    def glimpsed(self) -> bool:
+    def is_state_unknown(self) -> bool:
         """Whether the node is absent and its controller was never heard from, so its resources are unknown."""
         return not self.member and not self.online and not self.expected
 
@@ -87,7 +87,7 @@ class PeerTable:
         """
         self._listed = dict(nodes)
         for peer in self.all():
-            if peer.glimpsed and peer.node_id not in self._listed:
+            if peer.is_state_unknown and peer.node_id not in self._listed:
                 self.forget(peer.name)
         self.restore_listed_nodes()
 
@@ -139,7 +139,7 @@ class PeerTable:
     def forget(self, name: str) -> None:
         self._peers.pop(name.lower(), None)
 
-    def restarting(self, now: float, grace: float) -> float:
+    def remaining_restart_grace(self, now: float, grace: float) -> float:
         """Return how many more seconds to wait for crashed controllers on member nodes to restart."""
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)

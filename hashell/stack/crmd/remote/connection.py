@@ -71,7 +71,7 @@ class ConnectionHost(Protocol):
         `moved` means that the connection migrated here, so the node's resource history is still valid.
         """
 
-    def went(self, connection: Connection, place: str) -> None:
+    def report_stopped(self, connection: Connection, place: str) -> None:
         """Report that the connection to a remote node was stopped rather than migrated.
 
         `place` is the remote node's last address and port, or ''.
@@ -86,19 +86,19 @@ class ConnectionHost(Protocol):
     def dismiss(self, connection: Connection) -> None:
         """Move all resources off a remote node, then close the connection to it."""
 
-    def no_machine(self, connection: Connection) -> None:
+    def report_node_conflict(self, connection: Connection) -> None:
         """Report that a remote connection is configured with the name or address of another node."""
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
         """Check whether a remote node with a conflicting address is in the CIB; pass the answer to a callback."""
 
-    def follows(self, connection: Connection, name: str) -> None:
+    def retry_after_removal(self, connection: Connection, name: str) -> None:
         """Arrange to retry a connection once the deleted remote node that occupies its address is gone."""
 
     def failed(self, connection: Connection, reason: str) -> None:
         """Report that a remote node disconnected unexpectedly, when no operation result shows the failure."""
 
-    def answers_again(self, connection: Connection) -> None:
+    def report_reachable(self, connection: Connection) -> None:
         """Report that a previously unreachable remote node accepts connections again."""
 
     def let_go(self, connection: Connection) -> bool:
@@ -278,7 +278,7 @@ class Connection:
     def _reject_duplicate(self, reason: str) -> None:
         self.ctx.log("error", f"cannot connect to remote node {self.name}: {reason}")
         self.phase = Phase.DOWN
-        self._home.no_machine(self)
+        self._home.report_node_conflict(self)
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
 
     def _resolve_address_conflict(self, number: int, other: str, trace: CibPresence) -> None:
@@ -289,7 +289,7 @@ class Connection:
             self._open()
         else:
             if trace is CibPresence.HISTORY:
-                self._home.follows(self, other)
+                self._home.retry_after_removal(self, other)
             self._reject_duplicate(f"{other} has the same address and port")
             self._advance()
 
@@ -340,7 +340,7 @@ class Connection:
         address, port = self._wanted if self.phase is Phase.UP else (self._address, self._port)
         self.ctx.emit(CheckRemotePort(self.name, self._number, address, port))
 
-    def listens(self, number: int, listens: bool) -> None:
+    def handle_port_check(self, number: int, listens: bool) -> None:
         """Handle the result of polling an absent remote node's port, and trigger a reconnect once it opens.
 
         Nothing else would make the cluster retry. A node whose port was always open rejected the connection and would
@@ -355,7 +355,7 @@ class Connection:
         elif self.phase is Phase.UP:
             self._home.dismiss(self)
         elif self._pause or self.leaves:
-            self._home.answers_again(self)
+            self._home.report_reachable(self)
 
     def _stop(self) -> None:
         """Stop the connection, cancelling its monitors and failing pending requests."""
@@ -373,7 +373,7 @@ class Connection:
             self._end_monitor(token)
         self._home.dropped(self)
         if not moved:
-            self._home.went(self, place)
+            self._home.report_stopped(self, place)
         if self._former:
             self._home.try_again()
         if self.leaves:
@@ -473,7 +473,7 @@ class Connection:
         self.ctx.emit(SetTimer(self._timer(str(monitor.asked.token)), seconds))
         self.ctx.emit(PokeRemote(self.name))
 
-    def poked(self) -> None:
+    def handle_keepalive_reply(self) -> None:
         """Handle a remote node's keepalive reply by completing the monitor operations that were waiting for it."""
         for token, monitor in list(self._monitors.items()):
             if not monitor.awaited:

@@ -172,7 +172,7 @@ class RemoteNodeManager:
     def _request_shutdown(self, name: str) -> None:
         self.ctx.emit(AttrdUpdate(name, ((SHUTDOWN, str(int(self.ctx.epoch))),), remote=True))
 
-    def went(self, connection: Connection, place: str) -> None:
+    def report_stopped(self, connection: Connection, place: str) -> None:
         """Mark a remote node as offline after its connection stopped. Its history stays until the next start."""
         known, host = self.ctx.remote(connection.name), self.ctx.name.lower()
         elsewhere = known is not None and known.here and known.host.lower() not in ("", host)
@@ -183,7 +183,7 @@ class RemoteNodeManager:
         self._broadcast_state(connection.name, here=False, place=place)
         self._write_state(connection.name, "remote_node_down", in_ccm="0")
 
-    def no_machine(self, connection: Connection) -> None:
+    def report_node_conflict(self, connection: Connection) -> None:
         """Broadcast that a remote connection has another node's name or address.
 
         This keeps the DC from fencing that other node by mistake.
@@ -212,7 +212,7 @@ class RemoteNodeManager:
         path = f"{configured} | //lrm_resource[@id={node}]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
-    def follows(self, connection: Connection, name: str) -> None:
+    def retry_after_removal(self, connection: Connection, name: str) -> None:
         """Arrange to retry a renamed remote node's connection once the connection with its old name is gone.
 
         The scheduler stops the old connection after the new one has failed.
@@ -226,7 +226,7 @@ class RemoteNodeManager:
             self._calls += 1
             self._own.mark_failed(resource, reason, self._calls)
 
-    def answers_again(self, connection: Connection) -> None:
+    def report_reachable(self, connection: Connection) -> None:
         known, remote = self._own.state.resources.get(connection.name), self.ctx.remote(connection.name)
         self.ctx.log("notice", f"remote node {connection.name} can be reached again")
         if known is not None and known.failed is not None:

@@ -125,7 +125,10 @@ class Scheduling:
 
     def _wait_for_stability(self) -> Delay | None:
         """Return a reason to postpone the scheduler if a controller is restarting or transitions keep failing."""
-        restart, backoff = self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.te.backoff.wait(self.ctx.now)
+        restart, backoff = (
+            self.ctx.peers.remaining_restart_grace(self.ctx.now, _RESTART_GRACE),
+            self.te.backoff.wait(self.ctx.now),
+        )
         if restart > backoff:
             nodes = tuple(peer.name for peer in self.ctx.peers.all() if peer.vanished and peer.expected != "down")
             return self._pause(WaitReason.CONTROLLER_RESTART, restart, nodes)
@@ -186,13 +189,13 @@ class Scheduling:
             correct(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
         self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib)
-        self.te.counts.decided(cib)
+        self.te.counts.record_existing(cib)
         self.standing.expected.mark(cib)
         hide_recovered_failures(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
         record_takeovers(
-            self.ctx, self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.list_returning())
+            self.ctx, self.ctx.questions.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning())
         )
         self.te.holds.read(cib)
 
@@ -228,7 +231,7 @@ class Scheduling:
 
     def _accept_decision(self, decision: Decision) -> None:
         self._first, self.te.counts.cost = None, self.ctx.now - self._asked_at
-        if wait := self.standing.expected.put_off(decision.transition):
+        if wait := self.standing.expected.compute_transition_delay(decision.transition):
             self._postpone(self._pause(WaitReason.LEASE, wait))
         else:
             self.requested_at = None
@@ -237,7 +240,7 @@ class Scheduling:
     def execute(self, decision: Decision) -> None:
         """Pass the transition that the scheduler computed to the transition engine for execution."""
         transition = decision.transition
-        unheard = self.standing.decided(transition)
+        unheard = self.standing.reconcile_with_transition(transition)
         self.te.start(transition, self._failed_probes.unstarted(transition.actions.values()), decision.second)
         if self._bundles.stopping:  # their history must be cleaned up afterwards
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")

@@ -43,7 +43,7 @@ def find_possible_dependents(question: etree._Element, graph: Transition, going:
         return changes
     chains = Chains(configuration, loosely=True)
     grounds = [chains.named(base_name(resource)) for _, resource in going]
-    tied = chains.tied_to(id for ids in grounds for id in ids)
+    tied = chains.find_connected(id for ids in grounds for id in ids)
 
     def is_free(action: Action) -> bool:
         ids = chains.named(base_name(action.resource_id))
@@ -63,7 +63,7 @@ def build_input_without(question: etree._Element, graph: Transition, going: Coll
         rewrite_as_succeeded(one.history, "demote" if one.is_role_change else "stop")
     nodes = [state.get("uname", "") for state in cib.iterfind("status/node_state")]
     for one in over:
-        others = set(_other_places(cib, graph, one)) - {one.node}
+        others = set(_iter_resource_nodes(cib, graph, one)) - {one.node}
         for node in (node for node in nodes if node not in others):
             _locate(cib, (node, one.resource), "-INFINITY", promoted=one.is_role_change)
     for action in graph.actions.values():
@@ -86,7 +86,7 @@ def _action_identity(action: Action) -> tuple[str, str, str]:
     return action.node, action.resource_id, action.task
 
 
-def _other_places(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
+def _iter_resource_nodes(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
     """Yield the nodes where the resource of an unfinished operation is active or scheduled to start.
 
     For an unfinished promote or demote, yield the nodes where it is or will be promoted.

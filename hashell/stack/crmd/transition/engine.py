@@ -85,7 +85,7 @@ class TransitionEngine:
         self.graph, self._unstarted = graph, unstarted
         relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         self.holds.order_promotions(graph)
-        graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
+        graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ())
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
@@ -110,7 +110,7 @@ class TransitionEngine:
         timeouts = (row.period.deadline - self.ctx.now for row in self.holds.list_inherited())
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
-    def offered(self) -> None:
+    def handle_join_offered(self) -> None:
         """After a join offer, stop awaiting the stops that were scheduled without quorum on the joining nodes.
 
         The nodes report these stops in the join. A join cannot finish during a transition, so waiting for them would
@@ -269,7 +269,7 @@ class TransitionEngine:
         period = self._start_timer(action, seconds + self.graph.cluster_delay)
         sent = SentAction(action.node, action.resource_id, action.task, period, action, self._key(action))
         self.in_flight[SentAction][action] = sent
-        self.slow_remotes.fired(sent)
+        self.slow_remotes.track_start(sent)
         if action.no_wait:
             self.confirm(action)
         if self._is_local(action):
@@ -388,13 +388,13 @@ class TransitionEngine:
         """Record that a node was fenced, so that its departure from the cluster counts as expected."""
         self._dismissed[target.lower()] = None
 
-    def node_came(self, node: str) -> None:
+    def handle_node_returned(self, node: str) -> None:
         """Clear the record that a node was fenced or shut down, because it has returned to the cluster."""
         self._dismissed.pop(node.lower(), None)
 
-    def remote_came(self, node: str) -> None:
+    def handle_remote_connected(self, node: str) -> None:
         """Request a transition that probes a newly connected remote node."""
-        self.node_came(node)
+        self.handle_node_returned(node)
         if self.graph.complete:
             self.restart(_INTEGRATED)
         else:

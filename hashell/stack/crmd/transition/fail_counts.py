@@ -31,7 +31,7 @@ class PendingFailCounts:
             self._since = now
         self._coming[name] = None
 
-    def decided(self, cib: etree._Element) -> None:
+    def record_existing(self, cib: etree._Element) -> None:
         """Remember which fail count attributes the scheduler input contains."""
         self._there = [
             (state.get("id") or "", pair.get("name") or "", _patchset_path(pair))

@@ -62,7 +62,7 @@ class Interlocks:
 
         Operations that are already in flight keep their deadlines.
         """
-        unfinished = (op for op in find_unfinished_operations(cib) if not op.counts_as_down)
+        unfinished = (op for op in find_unfinished_operations(cib) if not op.is_reported_stopped)
         found = dict.fromkeys((op.node, op.resource, op.task) for op in unfinished)
         self._in_flight.remove(InheritedOperation, lambda row: (row.node, row.resource, row.task) not in found)
         if found:

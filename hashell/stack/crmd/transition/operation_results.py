@@ -123,7 +123,7 @@ class Results:
         if known is not None and known.confirmed and interval == 0:
             return
         if interval and status == ExecStatus.CANCELLED:
-            self.removed(Removed(node_id, "", element.get("operation_key", "")))
+            self.confirm_cancellation(Removed(node_id, "", element.get("operation_key", "")))
             return
         if known is not None and effective_rc(integer(element.get("rc-code"), -1)) == key.target_rc:
             return
@@ -131,7 +131,7 @@ class Results:
             self._count_failure(node_id, element, key)
         self.te.restart("Change in recurring result" if interval else "Old event")
 
-    def removed(self, finding: Removed) -> bool:
+    def confirm_cancellation(self, finding: Removed) -> bool:
         """Complete a recurring operation's cancel action when its history entry is deleted from the CIB.
 
         Return whether the transition has such an action.
@@ -151,7 +151,7 @@ class Results:
                 self.te.restart(finding.text)
             elif isinstance(finding, Result):
                 self.record(finding.node_id, finding.record)
-            elif not self.removed(finding):
+            elif not self.confirm_cancellation(finding):
                 self.te.restart("Resource operation removal")
 
     def acknowledged(self, message: etree._Element) -> None:

@@ -39,7 +39,7 @@ class SlowRemotes:
     def _list_starts(self, *, awaited: bool) -> list[SentAction]:
         return [sent for sent in self._in_flight[SentAction].values() if _may_stall(sent) and sent.awaited == awaited]
 
-    def fired(self, sent: SentAction) -> None:
+    def track_start(self, sent: SentAction) -> None:
         """Watch the progress of an action if it opens a remote connection."""
         if _may_stall(sent):
             node = self._ctx.remote(sent.resource)

@@ -127,10 +127,10 @@ def _hashell_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     yield "stats.hashell.stall.since_ms", number(U64, round(stalls.since(host.now()) * 1000))
     yield "stats.hashell.stall.cause", text(stalls.cause)
     yield "stats.hashell.late_us", number(U64, round(stalls.lateness.worst(host.now()) * 1e6))
-    yield "stats.hashell.late_usual_us", number(U64, round(stalls.lateness.usual(host.now()) * 1e6))
+    yield "stats.hashell.late_usual_us", number(U64, round(stalls.lateness.compute_typical_peak(host.now()) * 1e6))
     yield "stats.hashell.late_minutes", number(U64, stalls.lateness.minutes(host.now()))
     yield "stats.hashell.rotation_us", number(U64, round(host.node.totem.rotation_time * 1e6))
-    yield "stats.hashell.shut_out", text(" ".join(map(str, host.node.totem.shut_out(host.now()))))
+    yield "stats.hashell.shut_out", text(" ".join(map(str, host.node.totem.find_partly_connected(host.now()))))
     for kind, count in sorted({**host.node.totem.ignored, **host.garbage}.items()):
         yield f"stats.hashell.ignored.{kind}", number(U64, count)
     rejected = host.rejections.list_recent(host.now())
@@ -142,5 +142,5 @@ def _hashell_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
             if link.loss is not None and node != host.node.node_id:
                 loss = number(U32, round(link.loss * 1000))
                 yield f"stats.hashell.node{node}.link{link.number}.loss_permille", loss
-                trip = number(U64, round(link.counters.trips.usual(host.now()) * 1e6))
+                trip = number(U64, round(link.counters.trips.compute_typical_peak(host.now()) * 1e6))
                 yield f"stats.hashell.node{node}.link{link.number}.trip_usual_us", trip

@@ -155,7 +155,7 @@ class RingLease:
         if self._overruled and before and lease.closed:
             lease.overrule()
             self.gate.until(lease.until())
-        if age > EXCLUSION_CHECK_TIMEOUT and lease.give_up_doubt():
+        if age > EXCLUSION_CHECK_TIMEOUT and lease.assume_excluded():
             self.gate.left_out()
         self._announce_terms()
         self._publish_expired(raw)

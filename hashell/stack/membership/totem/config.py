@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from hashell.model.timing import allows_shortcuts, compute_grace, compute_least_grace
+from hashell.model.timing import allows_early_exclusion, compute_grace, compute_least_grace
 
 NET_MTU_OVERHEAD = 90
 _FORMING = 0.012
@@ -53,12 +53,12 @@ class TotemConfig:
     shorter_patience: float = 0.0  # replaces the default grace period when the token hold time is reduced
 
     @property
-    def takes_shortcuts(self) -> bool:
+    def allows_early_exclusion(self) -> bool:
         """Whether this node may exclude another one before the consensus timeout has expired."""
-        return allows_shortcuts(self.token, self.consensus)
+        return allows_early_exclusion(self.token, self.consensus)
 
     @property
-    def patience(self) -> float:
+    def grace_period(self) -> float:
         """The seconds that a forming ring still waits for unresponsive nodes once a majority has answered."""
         return self.shorter_patience or compute_grace(self.token, len(self.members))
 
@@ -69,12 +69,12 @@ class TotemConfig:
         The interval is shortened so that peers hear this node before they would exclude it.
         """
         joins = max(_JOINS, min(_GRACE_JOINS, _ALL_JOINS // len(self.members)))
-        return min(self.join, self.patience / joins)
+        return min(self.join, self.grace_period / joins)
 
     @property
     def silence(self) -> float:
         """The delay before a lost node is reported, measured from the last token shared with it."""
-        return self.token + (self.patience if self.takes_shortcuts else self.consensus)
+        return self.token + (self.grace_period if self.allows_early_exclusion else self.consensus)
 
     @property
     def sync_timeout(self) -> float:
@@ -82,11 +82,11 @@ class TotemConfig:
 
         This includes the delay before a lost node is reported.
         """
-        longer_silence = 0.0 if self.takes_shortcuts else self.consensus
+        longer_silence = 0.0 if self.allows_early_exclusion else self.consensus
         return self.token + self.consensus + longer_silence + self.sync_patience
 
     @property
-    def bridge(self) -> float:
+    def max_renewal_gap(self) -> float:
         """The longest gap in lease renewal when a ring loses a node, which a healthy node's lease must outlast.
 
         It runs from the old ring's second-to-last token to the new ring's second token.
@@ -113,9 +113,9 @@ class TotemConfig:
         """
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
         hold = min(self.hold, max(least, min(_LEASE_IDLE_HOLD, 2 * self.token / _HOLDS)))
-        gained = self.hold - least if self.takes_shortcuts else 0.0
-        shorter = self._reduce_grace(self.patience, gained)
-        token = self.token - gained + self.patience - shorter
+        gained = self.hold - least if self.allows_early_exclusion else 0.0
+        shorter = self._reduce_grace(self.grace_period, gained)
+        token = self.token - gained + self.grace_period - shorter
         return replace(
             self,
             hold=hold,

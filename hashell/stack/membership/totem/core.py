@@ -88,7 +88,7 @@ class Totem(Recovery):
         if self.state is State.OPERATIONAL:
             self.ring_seen = now
 
-    def stalled(self, seconds: float) -> None:
+    def record_stall(self, seconds: float) -> None:
         """Record a stall of this process, so that the log does not blame the next token loss on a peer."""
         self.stall += seconds
 
@@ -140,7 +140,7 @@ class Totem(Recovery):
         A firewall gives the same answer for a running node, so this is done only if the settings allow exclusion before
         the consensus timeout.
         """
-        if not self.started or nodeid in self.failed_list or not self.config.takes_shortcuts:
+        if not self.started or nodeid in self.failed_list or not self.config.allows_early_exclusion:
             return
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
             self._log(
@@ -331,7 +331,7 @@ class Totem(Recovery):
         members adopt its list of failed nodes. A minority gains nothing from it and may itself be faulty, so it waits
         for the full consensus timeout.
         """
-        if self.state is not State.GATHER or self.hurried or not self.config.takes_shortcuts:
+        if self.state is not State.GATHER or self.hurried or not self.config.allows_early_exclusion:
             return
         here = sum(x in self.consensus for x in self.memb_list)
         if 2 * here > len(self.memb_list) and 2 * len(self.consensus) > len(self.config.members):

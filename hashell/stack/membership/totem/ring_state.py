@@ -122,7 +122,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "join": SetTimer("join", config.join),
         "hurried": SetTimer("join", config.grace_join_interval),
         "consensus": SetTimer("consensus", config.consensus),
-        "patience": SetTimer("patience", config.patience),
+        "patience": SetTimer("patience", config.grace_period),
         "merge": SetTimer("merge", config.merge),
         # A link that loses pings is down for more than a token timeout, and its packets come when it is up again.
         "standstill": SetTimer("standstill", config.token + config.consensus),
@@ -222,7 +222,7 @@ class RingState:
         self.config = config
         self._timers = timers(config)
 
-    def shut_out(self, now: float) -> list[int]:
+    def find_partly_connected(self, now: float) -> list[int]:
         """Return the nodes that repeatedly fail to join because only some members can hear them."""
         return [node for node, rings in self._left_out.items() if rings > _TRIES and self._formed_lately(now)]
 

@@ -14,7 +14,7 @@ from hashell.stack.pengine.actions.notify import create_notifications
 from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.graph.xml import action_element
-from hashell.stack.pengine.operations.digests import bundle_address, needs_address
+from hashell.stack.pengine.operations.digests import bundle_address, uses_container_host_address
 from hashell.stack.pengine.order.flags import action_flags
 from hashell.stack.pengine.order.graph_inputs import belongs_in_graph, deduplicate_inputs, should_list_input
 
@@ -98,7 +98,7 @@ def _fix_address(ws: WorkingSet, replica: Replica) -> None:
     remote = replica.remote
     if remote is None:
         return
-    if not needs_address(ws, remote):
+    if not uses_container_host_address(ws, remote):
         return
     address = bundle_address(remote)
     if address is None:

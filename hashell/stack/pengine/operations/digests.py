@@ -33,7 +33,7 @@ class DigestData:
         self.secure_only = False  # only private parameters of a fence device differ
 
 
-def needs_address(ws: WorkingSet, rsc: Resource) -> bool:
+def uses_container_host_address(ws: WorkingSet, rsc: Resource) -> bool:
     """Return whether a resource is a bundle's remote connection that uses its container's host as address.
 
     The parameters are evaluated first for every resource, because a rule in them may set the next recheck time.
@@ -73,7 +73,7 @@ def _calculate(
 ) -> DigestData:
     data = DigestData()
     params: dict[str, str] = {}
-    if needs_address(ws, rsc) and rsc.is_bundled():
+    if uses_container_host_address(ws, rsc) and rsc.is_bundled():
         address = bundle_address(rsc)
         if address is not None:
             params["addr"] = address

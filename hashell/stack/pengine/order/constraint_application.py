@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.actions import find_actions, new_action
 from hashell.stack.pengine.create.orderings import relate, task_of
 from hashell.stack.pengine.enums import Act, Rel, Role
-from hashell.stack.pengine.order.graph_inputs import makes_loop
+from hashell.stack.pengine.order.graph_inputs import creates_cycle
 from hashell.stack.pengine.order.probes import order_probes
 from hashell.stack.pengine.order.propagation import block_colocation_dependents, update_action
 from hashell.stack.pengine.queries import role_of
@@ -30,7 +30,7 @@ def apply_orderings(ws: WorkingSet) -> None:
         _disable_invalid_inputs(action)
 
 
-def _by_task(rsc: Resource, key: str | None) -> list[Action]:
+def _find_actions_by_key(rsc: Resource, key: str | None) -> list[Action]:
     """Return a resource's actions that match an operation key, such as `web_start_0`.
 
     If none does and the key names another resource, match only its task and interval.
@@ -53,7 +53,7 @@ def _apply_constraint(ws: WorkingSet, order: Ordering) -> None:
 
 
 def _apply_from_resource(ws: WorkingSet, order: Ordering, rsc1: Resource) -> None:
-    firsts = [order.action1] if order.action1 is not None else _by_task(rsc1, order.task1)
+    firsts = [order.action1] if order.action1 is not None else _find_actions_by_key(rsc1, order.task1)
     if not firsts:
         if rsc1 is order.rsc2 or order.task1 is None:
             return
@@ -74,7 +74,7 @@ def _apply_from_resource(ws: WorkingSet, order: Ordering, rsc1: Resource) -> Non
 
 
 def _relate_to_resource(ws: WorkingSet, first: Action | None, rsc2: Resource, order: Ordering) -> None:
-    thens = [order.action2] if order.action2 is not None else _by_task(rsc2, order.task2)
+    thens = [order.action2] if order.action2 is not None else _find_actions_by_key(rsc2, order.task2)
     flags = order.flags
     if first is not None and first.rsc is rsc2 and first.flags & Act.MIGRATION_ABORT:
         flags &= ~Rel.FIRST_IMPLIES_THEN
@@ -103,6 +103,6 @@ def _disable_invalid_inputs(action: Action) -> None:
         if (
             relation.flags == Rel.IF_ON_SAME_NODE_OR_TARGET
             and action.task == "migrate_to"
-            and makes_loop(action, action, relation)
+            and creates_cycle(action, action, relation)
         ):
             relation.flags = 0

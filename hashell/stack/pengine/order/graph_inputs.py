@@ -107,7 +107,7 @@ def _listed_on_same_node_or_target(action: Action, relation: Relation) -> bool:
     return True
 
 
-def makes_loop(init: Action, action: Action, relation: Relation) -> bool:
+def creates_cycle(init: Action, action: Action, relation: Relation) -> bool:
     """Return whether adding an ordering to the transition graph would create a dependency cycle.
 
     Only cycles through `init`, the action at which the search began, count.
@@ -122,7 +122,7 @@ def makes_loop(init: Action, action: Action, relation: Relation) -> bool:
     first.flags |= Act.DETECT_LOOP
     found = False
     for other in reversed(first.before):
-        if makes_loop(init, first, other):
+        if creates_cycle(init, first, other):
             found = True
             break
     first.flags &= ~Act.DETECT_LOOP

@@ -72,7 +72,7 @@ class Account:
 
     # -- messages that wait -------------------------------------------------------------------------------
 
-    def waits(self, queue: ClientQueue, size: int) -> None:
+    def record_queued_bytes(self, queue: ClientQueue, size: int) -> None:
         """Record a change in the number of bytes queued for one of the user's clients.
 
         If an increase exceeds the user's quota, disconnect the client with the largest backlog.

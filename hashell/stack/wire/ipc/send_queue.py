@@ -57,7 +57,7 @@ class SendQueue:
     def _count(self, size: int) -> None:
         self._bytes += size
         if self._account is not None and size:
-            self._account.waits(self, size)
+            self._account.record_queued_bytes(self, size)
 
     def hand_over(self, message: bytes) -> bool:
         """Try to send one message. Return True if it was sent or permanently dropped, and False to retry later."""

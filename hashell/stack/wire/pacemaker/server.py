@@ -92,7 +92,7 @@ class _RequestBuffer:
     def _update_account(self) -> None:
         change, self._charged = self._parts.buffered - self._charged, self._parts.buffered
         if change:
-            self._connection.account.waits(self, change)
+            self._connection.account.record_queued_bytes(self, change)
 
 
 class Client:

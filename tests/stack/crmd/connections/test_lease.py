@@ -48,7 +48,7 @@ async def test_the_ring_is_told_whether_leases_are_wanted(ring: FakeRing) -> Non
     link = LeaseConnection(ring.settings, lambda state, silent: None)
     ring.put("runtime.lease.state", STRING, "none")
     for wanted in (True, False):
-        link.want(wanted)
+        link.set_enabled(wanted)
         await until(lambda wanted=wanted: ring.keys.get(b"lease.wanted") == (U8, bytes([wanted])))
     await link.close()
 
@@ -59,7 +59,7 @@ async def test_the_ring_hears_of_our_fencing_though_the_controller_ends_at_once(
     told: Told = []
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
     ring.put("runtime.lease.state", STRING, "held")
-    link.want(wanted)
+    link.set_enabled(wanted)
     await until(lambda: told)
     link.block_virtual_ips()
     await link.close()

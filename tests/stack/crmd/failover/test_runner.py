@@ -448,7 +448,7 @@ def test_a_large_cluster_has_no_orders(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_scheduler_that_is_busy_is_asked_again() -> None:
     world = cluster()
     preparation = world.hosts[3].core.preparation
-    real = preparation.answered
+    real = preparation.handle_scheduler_reply
     refusals: list[str] = []
 
     def answered(reference: str, graph: etree._Element | None) -> bool:
@@ -457,7 +457,7 @@ def test_a_scheduler_that_is_busy_is_asked_again() -> None:
             graph = None
         return real(reference, graph)
 
-    preparation.answered = answered  # type: ignore[method-assign]
+    preparation.handle_scheduler_reply = answered  # type: ignore[method-assign]
     world.configure("crm_config", FENCING.replace("x-f", "x-y").replace("stonith-enabled", "cluster-name"))
     world.run(5)
     assert told(world) == 1

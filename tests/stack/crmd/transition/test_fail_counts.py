@@ -104,7 +104,7 @@ def test_a_count_that_shall_go_is_waited_for_unless_its_node_goes() -> None:
     node = "/cib/status/node_state[@id='1']/transient_attributes[@id='1']"
     for path in (f"{node}/instance_attributes[@id='s']/nvpair[@id='c']", node, "/cib/status"):
         counts = PendingFailCounts()
-        counts.decided(etree.fromstring(cib))
+        counts.record_existing(etree.fromstring(cib))
         counts.expect_deletion("1", "a", 10.0)
         counts.changed(etree.fromstring(f'<diff><change operation="delete" path="{node[:-1]}0"/></diff>'))
         assert counts.wait(13.0) > 0

@@ -81,7 +81,7 @@ def test_a_stop_that_finishes_while_its_node_joins_does_not_time_out(dc: Control
     peer = dc.ctx.peers.get("n1")
     peer.phase, peer.takes_orders = JoinPhase.WELCOMED, True
     dc.te.restart("Node join")
-    dc.te.offered()
+    dc.te.handle_join_offered()
     result = {"transition-key": str(TransitionKey(1, 7, 0, UUID)), "op-status": "0", "rc-code": "0"}
     dc.results.record("1", etree.Element("lrm_rsc_op", result))
     dc.te.action_timeout(stop.id)

@@ -15,12 +15,12 @@ class Queue:
 
     def put(self, size: int) -> None:
         self.size += size
-        self.account.waits(self, size)
+        self.account.record_queued_bytes(self, size)
 
     def give_up(self, _reason: str) -> None:
         self.given_up = True
         size, self.size = self.size, 0
-        self.account.waits(self, -size)
+        self.account.record_queued_bytes(self, -size)
 
 
 def test_whoever_lets_most_wait_goes_first() -> None:

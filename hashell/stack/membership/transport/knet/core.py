@@ -310,7 +310,7 @@ class KnetCore:
         owing = [link for link in links if link.connected and link.unanswered]
         for link in owing:
             peer = self.peers[link.node]
-            if link.is_silent(now, peer.has_spare(link)):  # a spare link must take over before the token times out
+            if link.has_timed_out(now, peer.has_spare(link)):  # a spare link must take over before the token times out
                 self._down(peer, link)
             elif link.shun_if_behind(peer.links.values(), now):
                 self._log("info", f"link: host: {peer.node} link: {link.number} loses packets")
@@ -324,7 +324,7 @@ class KnetCore:
         self._send(link, Ping(PING, self.me, link.number, time_bytes(now), self.seq, 1).encode())
 
     def _watch(self, peer: Peer, link: Link, now: float) -> None:
-        if link.is_silent(now, peer.has_spare(link)):
+        if link.has_timed_out(now, peer.has_spare(link)):
             self._down(peer, link)
             return
         link.ease(now)

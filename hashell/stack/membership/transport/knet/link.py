@@ -82,7 +82,7 @@ class Link:
     def _timeout(self, backoff: int) -> float:
         return self.config.ping_timeout * backoff + 2 * self.counters.latency
 
-    def is_silent(self, now: float, spare: bool) -> bool:
+    def has_timed_out(self, now: float, spare: bool) -> bool:
         """Return whether the link should be marked down: its ping timed out and all retries went unanswered.
 
         A link that has just come up gets more time, unless another link could take over (`spare`).

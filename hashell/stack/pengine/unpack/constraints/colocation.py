@@ -159,15 +159,17 @@ def _anti_colocate_with_earlier(
 
 
 def _colocate_sets(ws: WorkingSet, element: _Element, first: _Element, second: _Element, value: int) -> None:
-    dependents = _refs(ws, element, first, boolean(first.get("sequential")) is not False, 0)
-    primaries = _refs(ws, element, second, boolean(second.get("sequential")) is not False, -1)
+    dependents = _select_set_members(ws, element, first, boolean(first.get("sequential")) is not False, 0)
+    primaries = _select_set_members(ws, element, second, boolean(second.get("sequential")) is not False, -1)
     terms = _ColocationSettings(element, element.get("id") or "", value, first.get("role"), second.get("role"))
     for dependent in dependents:
         for primary in primaries:
             _add(ws, terms, dependent, primary, dependent)
 
 
-def _refs(ws: WorkingSet, element: _Element, resource_set: _Element, sequential: bool, end: int) -> list[Resource]:
+def _select_set_members(
+    ws: WorkingSet, element: _Element, resource_set: _Element, sequential: bool, end: int
+) -> list[Resource]:
     """Return the members of a resource set that take part in its colocation with another set.
 
     That is all members, or for a sequential set only the one at index `end`.

@@ -15,7 +15,7 @@ from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, DigestResult, Rel, Variant
 from hashell.stack.pengine.nodes import is_node_available
-from hashell.stack.pengine.operations.digests import DigestData, needs_address, operation_digests
+from hashell.stack.pengine.operations.digests import DigestData, operation_digests, uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range, sorted_entries
 from hashell.stack.pengine.unpack.history.failcounts import failcount
@@ -72,7 +72,7 @@ def _check_history(ws: WorkingSet, rsc: Resource, node: Node, history: _Element,
         if entry.interval > 0 and (rsc.maintenance or node.maintenance):
             _schedule_cancel(ws, rsc, entry, node)
         elif entry.interval > 0 or entry.task in ("monitor", "start", *_AS_START):
-            if needs_address(ws, rsc):
+            if uses_container_host_address(ws, rsc):
                 ws.deferred_checks.insert(0, partial(_check_entry, ws, rsc, node, entry))
             else:
                 _check_entry(ws, rsc, node, entry)

@@ -15,7 +15,7 @@ from hashell.stack.pengine.create.orderings import new_ordering
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, OnFail, Rel, Role, Variant
 from hashell.stack.pengine.messages import config_error, config_warning
-from hashell.stack.pengine.operations.digests import needs_address
+from hashell.stack.pengine.operations.digests import uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.unpack.history.config_changes import clear_failcount_if_changed, parameters_changed
 from hashell.stack.pengine.unpack.history.failcounts import failcount
@@ -151,7 +151,7 @@ def _check_expiry(history: History, entry: Entry) -> bool:
         elif last_failure and rsc.remote_reconnect_ms > 0:
             clear = True
     if not expired and last_failure and entry.task in ("start", "monitor"):
-        if needs_address(ws, rsc) and rsc.is_bundled():
+        if uses_container_host_address(ws, rsc) and rsc.is_bundled():
             ws.deferred_checks.append(partial(clear_failcount_if_changed, ws, rsc, node, entry))
         elif parameters_changed(ws, rsc, node, entry):
             clear = True
